@@ -8,6 +8,7 @@
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import * as v from 'valibot'
+import { messageOf } from '../platform/coded-error.ts'
 import { COUNT, parseWith } from '../platform/schema.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
 import type { Ballot, PledgeOn } from '../replica/admission/paxos.ts'
@@ -90,7 +91,7 @@ async function respond(
     try {
       response.end(JSON.stringify(await member.hear(readRequest(headers))))
     } catch (error) {
-      response.writeHead(400).end(JSON.stringify({ message: error instanceof Error ? error.message : '' }))
+      response.writeHead(400).end(JSON.stringify({ message: messageOf(error) }))
     }
   } else response.writeHead(404).end('{"message":"this member has not begun yet"}')
 }

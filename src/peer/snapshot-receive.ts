@@ -4,7 +4,9 @@
  * Owns: one at a time per sender, the limit on standing still, the answer. Leaves to others: the handshake (`server.ts`),
  * keeping the rows and telling the core (`SnapshotSink`). The sink sets the pace: the body is read when it asks.
  */
+
 import type { Readable } from 'node:stream'
+import { messageOf } from '../platform/coded-error.ts'
 import type { MemberId } from '../raft/types.ts'
 import { decodeInstallSnapshot } from './codec.ts'
 import { PeerError } from './errors.ts'
@@ -35,7 +37,7 @@ export class SnapshotReceiver {
       if (await staging) return undefined
       return { status: 422, code: 'MUSTER_PEER_SNAPSHOT_REFUSED', message: 'the snapshot was not kept' }
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error)
+      const message = messageOf(error)
       if (error instanceof PeerError) return { status: 400, code: error.code, message }
       return { status: 422, code: 'MUSTER_PEER_SNAPSHOT_REFUSED', message }
     } finally {

@@ -25,7 +25,7 @@ import { noteFounded, rootTokenOf } from '../../../src/server/config/member-fold
 import { OPTIONS } from '../../../src/server/config/options.ts'
 import { type RestoredAccess, restoredAccess } from '../../../src/server/recovery/restored-access.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
-import { ending, say } from '../cli/exit.ts'
+import { runCommand, say } from '../cli/exit.ts'
 import { print, printLine, printNames } from '../cli/output.ts'
 import { group } from '../cli/progress.ts'
 import { addSave } from './snapshot-save.ts'
@@ -67,7 +67,7 @@ export function addSnapshot(program: Command): void {
     .description('verify that a snapshot is intact, and summarize it')
     .argument('<FILE>', FILE_HELP)
     .option('--json', 'print the result as JSON')
-    .action((file: string, { json = false }: { readonly json?: boolean }) => ending(() => status(file, json)))
+    .action((file: string, { json = false }: { readonly json?: boolean }) => runCommand(() => status(file, json)))
   snapshot
     .command('show')
     .description('print a key or list a directory of a snapshot')
@@ -75,7 +75,7 @@ export function addSnapshot(program: Command): void {
     .argument('[PATH]', 'a key or a directory', keyPath, '/')
     .option('-r, --recursive', 'list subdirectories too')
     .option('--json', 'print each node as a line of JSON, with its value, indexes and TTL')
-    .action((file: string, path: string, flags: ShowFlags) => ending(() => show(file, path, flags)))
+    .action((file: string, path: string, flags: ShowFlags) => runCommand(() => show(file, path, flags)))
   const restoring = snapshot
     .command('restore')
     .description('create the data directory for a member of a new cluster')
@@ -90,7 +90,7 @@ export function addSnapshot(program: Command): void {
   for (const [name, value, help] of MEMBER_OPTIONS) restoring.option(`--${name} <${value}>`, help)
   restoring
     .addHelpText('after', RESTORE_HELP)
-    .action((file: string, flags: RestoreFlags) => ending(() => restoreMember(file, flags)))
+    .action((file: string, flags: RestoreFlags) => runCommand(() => restoreMember(file, flags)))
 }
 
 async function status(file: string, json: boolean): Promise<void> {

@@ -4,10 +4,12 @@
  * Owns: the order in which these are asked, which is etcdctl's with ours in front; which of the URLs that members publish may be
  * asked; the forms in which etcdctl takes them. Leaves to others: the options themselves (connection), refusing what is no endpoint (the client).
  */
+
 import { existsSync, statSync } from 'node:fs'
 import process from 'node:process'
 import { withoutLogin } from '../../../src/client/failover/endpoints.ts'
 import { type Connection, readConnection } from '../../../src/client/transport/connection-file.ts'
+import { messageOf } from '../../../src/platform/coded-error.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { say } from './exit.ts'
 import { hint, noteConnection } from './hints.ts'
@@ -175,7 +177,7 @@ async function discover(domain: string, insecure: boolean, isFirst = true): Prom
       const records = await dns.resolveSrv(`${name}.${domain}`)
       for (const { name: host, port } of records) endpoints.push(`${scheme}://${host.replace(/\.$/, '')}:${port}`)
     } catch (error) {
-      failures.push(error instanceof Error ? error.message : String(error))
+      failures.push(messageOf(error))
     }
   }
   if (failures.length === SERVICES.length) throw new RangeError(`dns lookup errors: ${failures.join(' and ')}`)

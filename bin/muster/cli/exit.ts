@@ -76,10 +76,11 @@ export function fail(display: ProgressDisplay, error: unknown, signal: AbortSign
   return EXIT.failed
 }
 
-/** Runs a command. A failure is printed, and gives the exit status 1. */
-export async function ending(work: () => Promise<void>): Promise<void> {
+/** Runs a command, which may return its exit status. A failure is printed, and gives the status 1. */
+export async function runCommand(work: () => Promise<unknown>): Promise<void> {
   try {
-    await work()
+    const status = await work()
+    if (typeof status === 'number') process.exitCode = status
   } catch (error) {
     if (!(error instanceof Error)) throw error
     say(failureText(error))

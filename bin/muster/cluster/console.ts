@@ -14,11 +14,12 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { Endpoints, originOf } from '../../../src/client/failover/endpoints.ts'
 import type { ClientTls } from '../../../src/client/transport/credentials.ts'
+import { messageOf } from '../../../src/platform/coded-error.ts'
 import { packageFolder } from '../../../src/platform/package-version.ts'
 import type { ConsoleCluster } from '../../../src/server/console-proxy/console-server.ts'
 import { type ConnectionFlags, tlsOf } from '../cli/connection.ts'
 import { endpointsIn, listOf, serversOf } from '../cli/endpoints.ts'
-import { ending, failureText, say } from '../cli/exit.ts'
+import { failureText, runCommand, say } from '../cli/exit.ts'
 import { print } from '../cli/output.ts'
 
 interface ConsoleFlags extends ConnectionFlags {
@@ -60,9 +61,7 @@ export function addConsole(program: Command): void {
     .action(async (_options: object, self: Command) => {
       const flags = self.optsWithGlobals<ConsoleFlags>()
       const isServed = flags.listen !== undefined || flags.cluster !== undefined
-      await ending(async () => {
-        process.exitCode = isServed ? await serve(flags) : await openMember(flags)
-      })
+      await runCommand(() => (isServed ? serve(flags) : openMember(flags)))
     })
 }
 
@@ -70,7 +69,7 @@ function addressOf(text: string): ListenAddress {
   try {
     return parseListen(text)
   } catch (error) {
-    throw new InvalidArgumentError(error instanceof Error ? error.message : String(error))
+    throw new InvalidArgumentError(messageOf(error))
   }
 }
 

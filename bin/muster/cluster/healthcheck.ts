@@ -3,6 +3,7 @@
  * flags name them: a line for each, and all have to be healthy. etcdctl v3 calls it `endpoint health`, as do health checks that were
  * written for it.
  */
+
 import type { RequestOptions } from 'node:https'
 import process from 'node:process'
 import { text } from 'node:stream/consumers'
@@ -11,6 +12,7 @@ import { Endpoints, withoutLogin } from '../../../src/client/failover/endpoints.
 import { readPem } from '../../../src/client/transport/credentials.ts'
 import { tlsSentence } from '../../../src/client/transport/tls-failures.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
+import { messageOf } from '../../../src/platform/coded-error.ts'
 import { verifyingOptions } from '../../../src/platform/tls-trust.ts'
 import { ownClientUrl } from '../../../src/server/config/own-url.ts'
 import { type ConnectionFlags, connectionCa, tlsFilesOf, tlsOf } from '../cli/connection.ts'
@@ -165,5 +167,5 @@ function report(healthy: boolean, text: string): void {
 /** The reason for an error of several addresses stands in its parts. */
 function reasonOf(error: unknown): string {
   if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ')
-  return tlsSentence(error) ?? (error instanceof Error ? error.message : String(error))
+  return tlsSentence(error) ?? messageOf(error)
 }

@@ -1,12 +1,11 @@
 /** `muster init`: one folder for each member of a secure cluster, kept in line with the description in the administrator's folder. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { newToken } from '../../../src/auth/token-text.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { wholeNumber } from '../cli/connection.ts'
-import { EXIT, failureText, say } from '../cli/exit.ts'
+import { EXIT, runCommand, say } from '../cli/exit.ts'
 import { print, withClient } from '../config/run.ts'
 import { AdminFolder, CONNECTION_FILE } from './admin-folder.ts'
 import { adopt } from './adopt.ts'
@@ -68,17 +67,13 @@ export function addInit(program: Command): void {
     if (needsSeat && seats.length === 0) command.error('error: name the members, as in a=10.0.0.1')
     if (job === '--add' && seats.length > 1) command.error('error: add one member at a time')
     if (job !== undefined && !needsSeat && seats.length > 0) command.error(`error: ${job} takes no members`)
-    try {
+    await runCommand(async () => {
       if (flags.adopt === true)
         await withClient(command, async (client) => begin(await adopt(client, flags.dir), flags))
       else if (job === undefined && seats.length > 0)
         await begin(await AdminFolder.create(flags.dir, seats, newToken), flags)
       else await change(command, seats[0], flags)
-    } catch (error) {
-      if (!(error instanceof Error)) throw error
-      say(failureText(error))
-      process.exitCode = EXIT.failed
-    }
+    })
   })
 }
 

@@ -4,11 +4,9 @@
  * Owns: its flags and output. Leaves to others: finding the agents (`src/agents/register/control-client.ts`).
  */
 
-import process from 'node:process'
 import type { Command } from 'commander'
 import { drainAt, reportsOf, resyncAll } from '../../../src/agents/register/control-client.ts'
-import { RegisterError } from '../../../src/catalog/errors.ts'
-import { say } from '../cli/exit.ts'
+import { runCommand, say } from '../cli/exit.ts'
 import { print, printLine } from '../cli/output.ts'
 import { runtimeFolder } from './agent-flags.ts'
 
@@ -39,7 +37,7 @@ export function addAgent(program: Command): void {
       )
       .argument('<NAME>', 'name of the service')
       .argument('[ID]', 'id or HOST:PORT, if several instances run here')
-      .action((name: string, id: string | undefined) => ending(() => drain(name, id, verb === 'drain')))
+      .action((name: string, id: string | undefined) => runCommand(() => drain(name, id, verb === 'drain')))
   }
   agent
     .command('resync')
@@ -75,20 +73,10 @@ async function drain(name: string, id: string | undefined, drained: boolean): Pr
 
 /** Fails unless there is an agent, and all have answered. @param ask Returns how many have. */
 function askingAll(ask: (onSilent: (path: string) => void) => Promise<number>): Promise<void> {
-  return ending(async () => {
+  return runCommand(async () => {
     const silent: string[] = []
     const count = await ask((path) => silent.push(path))
     for (const path of silent) say(`the agent at ${path} does not answer`)
     return count > 0 && silent.length === 0 ? 0 : 1
   })
-}
-
-async function ending(work: () => Promise<number>): Promise<void> {
-  try {
-    process.exitCode = await work()
-  } catch (error) {
-    if (!(error instanceof RegisterError)) throw error
-    say(`${error.message} (${error.code})`)
-    process.exitCode = 1
-  }
 }

@@ -11,6 +11,7 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { REQUEST_FILE, requestText } from '../../../src/auth/lost-password.ts'
 import { pause } from '../../../src/platform/backoff.ts'
+import { messageOf } from '../../../src/platform/coded-error.ts'
 import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { printLine } from '../cli/output.ts'
 import { askPassword } from '../cli/password.ts'
@@ -34,7 +35,7 @@ export async function replaceLostPassword(user: string, directory: string): Prom
   try {
     await writeFor(directory, file, await requestText(password, Date.now()))
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error)
+    const why = messageOf(error)
     throw new CommandFailed(STATUS.wrong, `${why}: run this as the user that musterd runs as, or as the system's root`)
   }
   const endMs = performance.now() + TAKEN_MS_MAX

@@ -4,8 +4,10 @@
  * Owns: the listening socket, finding somebody for each connection, waiting when there is nobody, drains, its counts and its end. Leaves to
  * others: who is next (`pool.ts`), bytes (`relay.ts`), where lists come from (`ambassador.ts`).
  */
+
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type { InstanceList } from '../../catalog/discover.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
 import { type Backend, Pool } from './pool.ts'
 import { breakOff, connectTo, Relay } from './relay.ts'
@@ -70,10 +72,9 @@ export class Listener {
     try {
       await new Promise<void>((done, failed) => this.#server.once('error', failed).listen({ host, port }, done))
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error)
       throw new AmbassadorError(
         'MUSTER_AMBASSADOR_LISTEN',
-        `cannot listen for "${this.settings.service}": ${why}`,
+        `cannot listen for "${this.settings.service}": ${messageOf(error)}`,
         error,
       )
     }

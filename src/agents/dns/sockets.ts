@@ -4,10 +4,12 @@
  * Owns: both on one port, the connections over TCP and their bounds, the end. Leaves to others: UDP (`datagrams.ts`), what is answered
  * (`responder.ts`).
  */
+
 import { once } from 'node:events'
 import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from 'node:net'
 import process from 'node:process'
 import { formatAddress } from '../../catalog/names.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import { Datagrams } from './datagrams.ts'
 import { DnsError } from './errors.ts'
 import type { Responder } from './responder.ts'
@@ -124,5 +126,5 @@ function whyNot(address: DnsAddress, error: unknown): string {
     return `${at}: this user may not use ports below 1024. Use another port, or grant the capability: under systemd with AmbientCapabilities=CAP_NET_BIND_SERVICE in the unit, elsewhere with "setcap cap_net_bind_service=+ep ${process.execPath}"`
   if (code === 'EADDRINUSE') return `${at}: another program listens there. Stop it, or use another address`
   if (code === 'EADDRNOTAVAIL') return `${at}: this machine does not have that address`
-  return `${at}: ${error instanceof Error ? error.message : String(error)}`
+  return `${at}: ${messageOf(error)}`
 }

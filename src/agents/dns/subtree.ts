@@ -14,6 +14,7 @@ import type { Keys } from '../../client/keys/keys.ts'
 import type { Folder } from '../../client/watch/view-folders.ts'
 import { emptyFolder } from '../../client/watch/view-folders.ts'
 import { pause } from '../../platform/backoff.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'
 import { CACHE_PATIENCE_MS } from '../state-cache.ts'
@@ -94,7 +95,7 @@ export class Subtree extends FollowedDirectory {
         // Where the server does not say why it denies, only what was never read counts as empty.
         const isNew = !this.isKnown && cache?.get(directory) === undefined
         const isEmpty = isForbidden(error) || (isNew && isDenied(error) && (error as ApiError).login !== 'refused')
-        const reason = error instanceof Error ? error.message : String(error)
+        const reason = messageOf(error)
         if (reason !== toldReason) log.warn({ directory, reason }, isEmpty ? DENIED : FAILED)
         toldReason = reason
         this.isKnown ||= isEmpty || (isNew && !isDenied(error))

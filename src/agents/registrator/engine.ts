@@ -7,6 +7,7 @@
 
 import { Client, type Dispatcher } from 'undici'
 import { RegisterError } from '../../catalog/errors.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import { askEngine } from '../engine-client.ts'
 import type { EngineTarget, EngineTls } from '../engine-target.ts'
 import { engineTarget } from '../engine-target.ts'
@@ -149,10 +150,9 @@ export class Engine {
 
   #failed(what: string, error: unknown, signal: AbortSignal): unknown {
     if (signal.aborted) return signal.reason
-    const why = error instanceof Error ? error.message : String(error)
     return new RegisterError(
       'MUSTER_REGISTER_ENGINE',
-      `cannot ${what} the container engine at ${this.#target}: ${why}`,
+      `cannot ${what} the container engine at ${this.#target}: ${messageOf(error)}`,
       error,
     )
   }

@@ -3,8 +3,10 @@
  *
  * Owns: which parts there are. Changes nothing.
  */
+
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { messageOf } from '../../platform/coded-error.ts'
 import { readBackend } from './backend.ts'
 import { damaged, unsuitable } from './errors.ts'
 import { ETCD_FOLDER, usualWalDir } from './etcd-folder.ts'
@@ -59,7 +61,7 @@ export async function readEtcd(dataDir: string, walDir = ''): Promise<EtcdData> 
     try {
       store.load(Buffer.from(snapshot.store).toString('utf8'))
     } catch (error) {
-      throw damaged(snapshot.file, `cannot be read (${error instanceof Error ? error.message : String(error)})`, error)
+      throw damaged(snapshot.file, `cannot be read (${messageOf(error)})`, error)
     }
   }
   const backend = await readBackend(join(folder, 'snap', 'db')).catch((error: unknown) => {

@@ -3,8 +3,10 @@
  *
  * Owns: their names and sums. Leaves to others: which one counts (`read-etcd.ts`), the store's JSON in it (`etcd-store.ts`).
  */
+
 import { readdir, readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import { messageOf } from '../../platform/coded-error.ts'
 import { crc32c } from '../leveldb/crc32c.ts'
 import { damaged } from './errors.ts'
 import { Message } from './protobuf.ts'
@@ -52,7 +54,7 @@ export async function readSnapshot(file: string): Promise<EtcdSnapshot> {
     const members = { voters: ids(1), learners: ids(2) }
     return { file, index: metadata.number(2), term: metadata.number(3), ...members, store: snapshot.bytes(1) }
   } catch (error) {
-    throw damaged(file, `is damaged (${error instanceof Error ? error.message : String(error)})`, error)
+    throw damaged(file, `is damaged (${messageOf(error)})`, error)
   }
 }
 

@@ -4,6 +4,7 @@
  * Owns: from their text to the text of flags. Values go through the same parsers as those of the command line. Leaves to
  * others: reading the file, and which of the two comes before flags and variables (`load.ts`).
  */
+import { messageOf } from '../../platform/coded-error.ts'
 import { parseToml } from '../../platform/toml-text.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
 import { obsoleteFlag } from './obsolete.ts'
@@ -140,7 +141,7 @@ function attempt(path: string, parse: () => unknown): unknown {
   try {
     return parse()
   } catch (error) {
-    const [reason] = (error instanceof Error ? error.message : String(error)).split('\n')
+    const [reason] = messageOf(error).split('\n')
     throw new LoadError(1, `cannot read ${path}: ${reason}`, error)
   }
 }

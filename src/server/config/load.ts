@@ -4,8 +4,10 @@
  * Owns: the order of precedence: flags, `MUSTER_` variables, `ETCD_` variables, files, defaults. Touches neither the process
  * nor the network, and of the disk only the file of options that was asked for.
  */
+
 import { statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { messageOf } from '../../platform/coded-error.ts'
 import { packageVersion } from '../../platform/package-version.ts'
 import { printable } from '../../platform/printable.ts'
 import { readTextFile, TextError } from '../../platform/text-file.ts'
@@ -143,9 +145,8 @@ function readOrFail({ text: path, source }: Setting, readFile: ReadFile): string
     if (text.length <= FILE_CHARS_MAX) return text
     throw new TextError(`has ${text.length} characters, and a file of options has ${FILE_CHARS_MAX} at most`)
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
     const file = error instanceof TextError ? `${path} ` : ''
-    throw new LoadError(1, `cannot read the file of ${source}: ${file}${reason}`, error)
+    throw new LoadError(1, `cannot read the file of ${source}: ${file}${messageOf(error)}`, error)
   }
 }
 

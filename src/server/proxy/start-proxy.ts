@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path'
 import type { Logger } from 'pino'
 import { fetchListing } from '../../peer/listing.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import { StoreError } from '../../store/errors.ts'
 import { peerUrlsOf, resolvePeers } from '../bootstrap/initial-cluster.ts'
@@ -56,8 +57,7 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
   // So that the next start is one of a proxy, also when no member was there to be asked.
   if (way === undefined)
     await writeClusterFile(dataDir, saved ?? { peerUrls }).catch((error: unknown) => {
-      const reason = error instanceof Error ? error.message : String(error)
-      const sentence = `cannot use "${dataDir}" as data directory: ${reason}`
+      const sentence = `cannot use "${dataDir}" as data directory: ${messageOf(error)}`
       throw new StoreError('MUSTER_DATA_DIR_UNUSABLE', sentence, { cause: error })
     })
   const proxy = new ProxyServer({
