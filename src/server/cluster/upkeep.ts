@@ -10,7 +10,7 @@ import { folderWatch } from '../health/folder-watch.ts'
 import type { Fit } from '../start/folder-check.ts'
 import { holdChange } from './downgrade-holds.ts'
 
-const LOOK_MS = 1000
+const POLL_INTERVAL_MS = 1000
 
 export class Upkeep {
   readonly #context: MemberContext
@@ -36,13 +36,13 @@ export class Upkeep {
     const { config } = this.#context
     const watchFolder =
       config.folder === undefined ? undefined : folderWatch(config, this.#replica, this.#fit, await noteFounded(config))
-    const look = (): void => {
+    const poll = (): void => {
       watchFolder?.()
       this.#tellLevel()
       if (!this.#isWriting) void this.#write()
     }
-    every(LOOK_MS, this.#context.stopping, look)
-    look()
+    every(POLL_INTERVAL_MS, this.#context.stopping, poll)
+    poll()
   }
 
   #tellLevel(): void {

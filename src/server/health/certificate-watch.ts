@@ -4,14 +4,14 @@ import type { Alarms } from '../../replica/health/alarms.ts'
 import type { MemberContext } from '../context.ts'
 import type { MemberTls } from '../tls/member-tls.ts'
 
-const LOOK_MS = 1000
+const POLL_INTERVAL_MS = 1000
 
 export function watchCertificates({ tls, stopping }: MemberContext, alarms: Pick<Alarms, 'warnOrClear'>): void {
   const check = (): void => {
     alarms.warnOrClear('MUSTER_CERTIFICATE_EXPIRES', warningOf(tls, Date.now()))
     alarms.warnOrClear('MUSTER_CERTIFICATE_UNUSABLE', tls.peer?.trouble ?? tls.client?.trouble)
   }
-  every(LOOK_MS, stopping, check)
+  every(POLL_INTERVAL_MS, stopping, check)
   check()
 }
 

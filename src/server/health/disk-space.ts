@@ -38,7 +38,7 @@ import {
 } from './write-allowance.ts'
 
 /** Others fill disks too. Milliseconds. */
-const LOOK_MS = 1_000
+const POLL_INTERVAL_MS = 1_000
 /**
  * LevelDB writes tables anew before it removes the old ones. So the disk seems fuller than it is for a moment, and what counts is the most
  * that disk and data had together within this time. Milliseconds.
@@ -166,13 +166,13 @@ export class SpaceWatch {
 
   begin(stopping: AbortSignal): void {
     this.#stopping = stopping
-    every(LOOK_MS, stopping, () => this.look())
-    void this.look()
+    every(POLL_INTERVAL_MS, stopping, () => this.poll())
+    void this.poll()
   }
 
   /** A write reached the disk. */
   written(): void {
-    if (this.#parts.disk.writtenBytes >= this.#lookAtBytes) void this.look()
+    if (this.#parts.disk.writtenBytes >= this.#lookAtBytes) void this.poll()
   }
 
   /**
@@ -207,7 +207,7 @@ export class SpaceWatch {
     return 'keysOnly'
   }
 
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     if (this.#isLooking || this.#stopping?.aborted) return
     this.#isLooking = true
     this.#lookAtBytes = Number.POSITIVE_INFINITY
@@ -319,6 +319,6 @@ export class SpaceWatch {
     this.#endedMs = performance.now()
     this.#tookMs = this.#endedMs - startMs
     this.#compactingFromBytes = undefined
-    void this.look()
+    void this.poll()
   }
 }

@@ -11,7 +11,7 @@ import type { Disk } from '../../replica/disk.ts'
 import type { Driver } from '../../replica/driver.ts'
 import type { Replica } from '../../replica/replica.ts'
 
-const LOOK_MS = 500
+const POLL_INTERVAL_MS = 500
 
 export interface EraserParts {
   readonly disk: Pick<Disk, 'renewLog'>
@@ -34,10 +34,10 @@ export class Eraser {
   constructor(parts: EraserParts) {
     this.#parts = parts
     this.#handled = parts.isOwed ? -1 : 0
-    every(LOOK_MS, parts.stopping, () => this.#look())
+    every(POLL_INTERVAL_MS, parts.stopping, () => this.#poll())
   }
 
-  #look(): void {
+  #poll(): void {
     const { disk, replica } = this.#parts
     if (this.#isWriting) return
     if (this.#handled < replica.store.purgeCount) {

@@ -10,7 +10,7 @@ import { every } from '../../platform/every.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 
-const LOOK_MS = 500
+const POLL_INTERVAL_MS = 500
 /** Beyond two election timeouts, which an ordinary failover may take. */
 const STALE_MS_BASE = 3_000
 /** Whoever begins to wait at a stale member is sent away within so many looks. At once would make its loop spin. */
@@ -54,8 +54,8 @@ export class Freshness implements FreshnessView {
   begin(listener: FreshnessListener, stopping: AbortSignal): void {
     const { members } = this.#replica.store
     let { version } = members
-    every(LOOK_MS, stopping, () => {
-      this.#look(listener)
+    every(POLL_INTERVAL_MS, stopping, () => {
+      this.#poll(listener)
       if (members.version !== version) listener.membersChanged()
       version = members.version
     })
@@ -79,7 +79,7 @@ export class Freshness implements FreshnessView {
     this.#replica.alarms.clear('MUSTER_STALE')
   }
 
-  #look(listener: FreshnessListener): void {
+  #poll(listener: FreshnessListener): void {
     if (this.#replica.members.isAlone) this.#confirmed(this.#clock.monotonicMs())
     else this.#ask()
     if (this.ageMs <= this.#staleMs) return

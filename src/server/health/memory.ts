@@ -11,7 +11,7 @@ import type { Alarms } from '../../replica/health/alarms.ts'
 import { fitsWithSnapshot, isOut, judgeMemory, pendingBytesMax, storeLimitOf, writeBytesMax } from './memory-rules.ts'
 
 /** The store also changes by the writes of other members' clients, and by expiry. Milliseconds. */
-const LOOK_MS = 100
+const POLL_INTERVAL_MS = 100
 
 export interface MemoryParts {
   /** What this process may use. */
@@ -80,8 +80,8 @@ export class MemoryWatch {
   }
 
   begin(stopping: AbortSignal): void {
-    every(LOOK_MS, stopping, () => this.look())
-    this.look()
+    every(POLL_INTERVAL_MS, stopping, () => this.poll())
+    this.poll()
   }
 
   /** @param told by the voters. The size of a disk limits the store just as memory does. */
@@ -103,7 +103,7 @@ export class MemoryWatch {
       return 'later'
     if (this.isFull || leftBytes <= 0) {
       // The warning never comes after the refusal, and a delete counts at once.
-      this.look()
+      this.poll()
       if (this.isFull || this.#storeBytes + this.#doubtfulBytes >= this.#limitBytes) return 'refused'
     }
     const bytesMax = writeBytesMax(leftBytes, this.#limitBytes, this.#voters)
@@ -126,7 +126,7 @@ export class MemoryWatch {
     return false
   }
 
-  look(): void {
+  poll(): void {
     const { store, commitIndex } = this.#parts.replica
     if (store.appliedIndex >= commitIndex) this.#doubtfulBytes = 0
     const hasMovedOn = this.#stuckAtIndex !== undefined && store.appliedIndex > this.#stuckAtIndex

@@ -11,7 +11,7 @@ import type { ClientLoad } from '../tls/handshake-line.ts'
 const OVERLOADED_PACE = 1 / 4
 /** Clients give up on a connection after a few seconds. */
 const HANDSHAKE_WAIT_MS_MAX = 1_000
-const LOOK_MS = 100
+const POLL_INTERVAL_MS = 100
 /** A request needs several passes of the loop, and Node.js accepts one connection in each. */
 const LAG_MS_MAX = 200
 /** Fewer in a row are a pause, and clients outwait those. */
@@ -56,9 +56,9 @@ export class Overload implements ClientLoad {
   begin(stopping: AbortSignal): void {
     let lookedMs = performance.now()
     let laggingLooks = 0
-    every(LOOK_MS, stopping, () => {
+    every(POLL_INTERVAL_MS, stopping, () => {
       const nowMs = performance.now()
-      laggingLooks = nowMs - lookedMs > LOOK_MS + LAG_MS_MAX ? laggingLooks + 1 : 0
+      laggingLooks = nowMs - lookedMs > POLL_INTERVAL_MS + LAG_MS_MAX ? laggingLooks + 1 : 0
       lookedMs = nowMs
       if (laggingLooks >= LAGGING_LOOKS_MIN) this.#notice('the event loop lags')
       if (this.#untilMs === undefined || nowMs < this.#untilMs) return

@@ -17,11 +17,11 @@ export interface TrafficCounts {
 /** Each per second; 0 while there was nothing. */
 export type TrafficRates = TrafficCounts
 
-/** Between two looks. Milliseconds. */
-const LOOK_MS = 1000
+/** Between two polls. Milliseconds. */
+const POLL_INTERVAL_MS = 1000
 const NONE: TrafficCounts = { sentAppends: 0, sentBytes: 0, receivedAppends: 0, receivedBytes: 0 }
 
-/** Looks at counters once a second. */
+/** Polls counters once a second. */
 export class TrafficMeter {
   readonly #counts: TrafficCounts
   readonly #nowMs: () => number
@@ -29,21 +29,21 @@ export class TrafficMeter {
   #lookedMs: number
   #rates: TrafficRates = NONE
 
-  /** @param counts Read at every look. @param nowMs A monotonic clock. */
+  /** @param counts Read at every poll. @param nowMs A monotonic clock. */
   constructor(counts: TrafficCounts, nowMs: () => number, stopping: AbortSignal) {
     this.#counts = counts
     this.#nowMs = nowMs
     this.#before = copyOf(counts)
     this.#lookedMs = nowMs()
-    every(LOOK_MS, stopping, () => this.look())
+    every(POLL_INTERVAL_MS, stopping, () => this.poll())
   }
 
-  /** What the last look found. */
+  /** What the last poll found. */
   get rates(): TrafficRates {
     return this.#rates
   }
 
-  look(): void {
+  poll(): void {
     const nowMs = this.#nowMs()
     const elapsedMs = nowMs - this.#lookedMs
     if (elapsedMs <= 0) return

@@ -18,7 +18,7 @@ import { every } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Clock } from '../../replica/ports.ts'
 
-const LOOK_MS = 1000
+const POLL_INTERVAL_MS = 1000
 
 export interface LostPasswordParts {
   readonly directory: string
@@ -39,11 +39,11 @@ export class LostPassword {
   constructor(parts: LostPasswordParts) {
     this.#parts = parts
     this.#records = new AuthRecords(() => parts.member.store.auth)
-    every(LOOK_MS, parts.stopping, () => this.#look())
-    this.#look()
+    every(POLL_INTERVAL_MS, parts.stopping, () => this.#poll())
+    this.#poll()
   }
 
-  #look(): void {
+  #poll(): void {
     if (this.#isBusy) return
     this.#isBusy = true
     this.#takeOn()

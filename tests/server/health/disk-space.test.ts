@@ -60,7 +60,7 @@ function watchOver(disk: FakeDisk) {
 test('it looks again as writes use up what is left, and not only when time has passed', async () => {
   const disk = new FakeDisk()
   const { watch, alarms, stages } = watchOver(disk)
-  await watch.look()
+  await watch.poll()
   expect(watch.boundBytes).toBe(Math.floor((2 * GIB - 256 * MIB) / 3))
   while (watch.stage !== 'full') {
     disk.write(8 * MIB)
@@ -77,20 +77,20 @@ test('deleted keys give their room back, and the warning ends by itself', async 
   const disk = new FakeDisk()
   const { watch, alarms } = watchOver(disk)
   disk.write(600 * MIB)
-  await watch.look()
+  await watch.poll()
   expect(watch.stage).toBe('full')
   await eventually('the first compaction', () => disk.compactions === 1)
   disk.garbageBytes = 300 * MIB
   disk.write(1000)
   await eventually('room again', async () => {
-    await watch.look()
+    await watch.poll()
     return watch.stage === 'ample'
   })
   expect(alarms.list()).toEqual([])
   // With ample room nothing is written anew.
   const { compactions } = disk
   disk.write(MIB)
-  await watch.look()
+  await watch.poll()
   expect(disk.compactions).toBe(compactions)
 })
 
@@ -99,7 +99,7 @@ test('a compaction waits for a checkpoint after deletes, but not after overwrite
   const { watch } = watchOver(disk)
   const compacted = (count: number) =>
     eventually(`compaction ${count}`, async () => {
-      await watch.look()
+      await watch.poll()
       return disk.compactions === count
     })
   disk.write(590 * MIB)
@@ -118,10 +118,10 @@ test('tables that are written anew before the old ones go are no shortage', asyn
   const disk = new FakeDisk()
   const { watch } = watchOver(disk)
   disk.write(400 * MIB)
-  await watch.look()
+  await watch.poll()
   const { room } = disk
   disk.room = async () => ({ ...(await room()), freeBytes: 100 * MIB })
-  await watch.look()
+  await watch.poll()
   expect(watch.stage).toBe('ample')
 })
 
@@ -150,7 +150,7 @@ function watchSmallDisk() {
     await eventually('a measurement', async () => {
       const sizes = vi.spyOn(disk, 'sizes')
       sizes.mockClear()
-      await watch.look()
+      await watch.poll()
       return sizes.mock.calls.length > 0
     })
     return `${watch.allowance} ${watch.roomForCheckpoint()}`

@@ -13,7 +13,7 @@ function watching() {
   const memory = new MemoryWatch({ memoryBytes: 1024 * MIB, replica, changed: quiet })
   const stageAt = (mebibytes: number): string => {
     replica.store.tree.bytes = mebibytes * MIB
-    memory.look()
+    memory.poll()
     return memory.stage
   }
   const burst = (): number =>
@@ -81,10 +81,10 @@ test('a full store fits beside a full store; more raises an alarm until the memb
   expect(memory.admitSnapshot(280 * MIB)).toBe(true)
   stageAt(0)
   expect(memory.admitSnapshot(600 * MIB)).toBe(false)
-  memory.look()
+  memory.poll()
   expect(alarms.list()[0]?.text).toContain('cannot catch up')
   replica.store.appliedIndex += 1
-  memory.look()
+  memory.poll()
   expect(alarms.list()).toEqual([])
 })
 

@@ -13,11 +13,11 @@ test('a rate is what came between two looks, and goes back to zero when nothing 
   counts.sentBytes += 4000
   counts.receivedBytes += 100
   nowMs += 2_000
-  meter.look()
+  meter.poll()
   expect(meter.rates).toEqual({ sentAppends: 15, sentBytes: 2000, receivedAppends: 0, receivedBytes: 50 })
-  meter.look()
+  meter.poll()
   expect(meter.rates.sentAppends).toBe(15)
   nowMs += 1_000
-  meter.look()
+  meter.poll()
   expect(meter.rates).toEqual({ sentAppends: 0, sentBytes: 0, receivedAppends: 0, receivedBytes: 0 })
 })
