@@ -11,7 +11,6 @@
 
 import assert from 'node:assert'
 import { crc32 } from 'node:zlib'
-import { messageOf } from '../../platform/coded-error.ts'
 import { ByteWriter } from '../bytes.ts'
 import { Proof } from '../checksums/proof.ts'
 import { StoreError } from '../errors.ts'
@@ -169,7 +168,8 @@ export async function receiveState(
   } catch (error) {
     if (error instanceof StoreError && (error.code === 'MUSTER_DISK_FAILED' || error.code === 'MUSTER_SNAPSHOT_BROKEN'))
       throw error
-    throw new StoreError('MUSTER_SNAPSHOT_BROKEN', `cannot receive a snapshot: ${messageOf(error)}`, { cause: error })
+    const why = error instanceof Error ? error.message : String(error)
+    throw new StoreError('MUSTER_SNAPSHOT_BROKEN', `cannot receive a snapshot: ${why}`, { cause: error })
   }
 }
 
