@@ -1,39 +1,41 @@
 /**
- * Settings of the core, in ticks, counts and bytes.
- *
- * Owns: defaults, their reasons, and the checks. Milliseconds are turned into ticks by `src/server/start/settings.ts`, nowhere else.
+ * Settings of the Raft core, in ticks, counts and bytes, with their defaults and checks. Only `src/server/start/settings.ts` converts
+ * milliseconds to ticks.
  */
 import assert from 'node:assert'
 import type { MemberId } from './types.ts'
 
 export interface RaftConfig {
   readonly id: MemberId
-  /** Ticks without news of a leader before a follower stands. Each wait is drawn from [n, 2n). */
+  /** Ticks without a message from a leader before a follower starts an election. Each timeout is drawn from [n, 2n). */
   readonly electionTicks: number
   /** Ticks between a leader's heartbeats. */
   readonly heartbeatTicks: number
   /**
-   * Ticks, at most, that a follower waits when it was told that its leader's process is gone. The wait is drawn from
-   * [0, n) so that not all stand at once.
+   * The longest election timeout after the leader's process is reported gone. It is drawn from [0, n), so that followers do not all
+   * campaign at once.
    */
   readonly goneTicksMax: number
   /** Bytes of entries in one append. Too low: many messages. Too high: one message holds up the heartbeats behind it. */
   readonly appendBytesMax: number
   /** Appends in flight to one follower. At 1 MiB each and 1 ms round trip, 256 is never the limit on a LAN. */
   readonly inflightCountMax: number
-  /** Bytes in flight to one follower. One that is far behind gets so many in a single turn, which holds the leader's loop. */
+  /**
+   * Bytes in flight to one follower. A follower that is far behind is sent this much in one iteration, which blocks the leader's event
+   * loop.
+   */
   readonly inflightBytesMax: number
-  /** Bytes of entries handed out for applying in one batch, so that one turn stays short. */
+  /** Bytes of entries returned for applying in one batch. It keeps each replica iteration short. */
   readonly appliedBytesMax: number
-  /** How many they may be: small ones cost 5 to 25 us each, whatever their bytes. */
+  /** Entries returned for applying in one batch. Small entries cost 5 to 25 us each, regardless of size. */
   readonly appliedCountMax: number
   /** Bytes of entries that a leader accepts beyond its commit index; past that, proposals are refused as overload. */
   readonly uncommittedBytesMax: number
-  /** Proposals that fit one forwarded message. */
+  /** Bytes of proposals in one forwarded message. */
   readonly proposeBytesMax: number
-  /** Reads that may wait for a proof of leadership; more are dropped at once. */
+  /** Reads that may wait for leadership to be confirmed. Further reads are dropped immediately. */
   readonly readsMax: number
-  /** Source of the randomised waits: a float in [0, 1). The only randomness of the core, and it comes from outside. */
+  /** Returns a float in [0, 1) for the randomized timeouts. It is the core's only source of randomness. */
   readonly random: () => number
 }
 
@@ -51,7 +53,7 @@ export const RAFT_DEFAULTS = {
   readsMax: 100_000,
 } as const
 
-/** Fails when a setting would break the core. Option checks in `server/config/` come first and say it to the user. */
+/** Throws if a setting would break the core. The option checks in `server/config/` run first, and report errors to the user. */
 export function checkRaftConfig(config: RaftConfig): void {
   assert(config.heartbeatTicks >= 1, 'heartbeatTicks is at least 1')
   assert(config.electionTicks > config.heartbeatTicks, 'electionTicks is more than heartbeatTicks')

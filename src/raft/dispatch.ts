@@ -1,25 +1,26 @@
-/** Which rule takes a message, and which sends, by the role of this member. Decides nothing else. */
-import { isClaim, onClaim } from './contradiction.ts'
+/** Routes incoming messages to their handlers, and triggers sending, according to this member's role. */
+
 import { onPreVote, onPreVoteReply, onTimeoutNow, onVote, onVoteReply } from './election.ts'
-import { hearLeader, onAppend, onHeartbeat, onInstallSnapshot, sendForwards } from './follower.ts'
-import { appendProposals, onAppendReply, onHeartbeatReply, sendTurn } from './leader.ts'
+import { onAppend, onHeartbeat, onInstallSnapshot, onLeaderContact, sendForwardedProposals } from './follower.ts'
+import { appendProposals, onAppendReply, onHeartbeatReply, sendLeaderMessages } from './leader.ts'
+import { isCommitNotice, onCommitNotice } from './log-conflict.ts'
 import type { Message } from './message.ts'
-import { askLeader, onReadIndex, onReadIndexReply } from './reads.ts'
+import { onReadIndex, onReadIndexReply, requestReadIndex } from './reads.ts'
 import type { RaftState } from './state.ts'
 
-/** Puts what the inputs so far have made due into the outbox. */
-export function sendDue(state: RaftState): void {
+/** Adds to the outbox all messages that the inputs so far require. */
+export function sendPending(state: RaftState): void {
   if (state.role === 'leader') {
-    sendTurn(state)
+    sendLeaderMessages(state)
   } else if (state.role === 'follower') {
-    askLeader(state)
-    sendForwards(state)
+    requestReadIndex(state)
+    sendForwardedProposals(state)
   }
 }
 
-/** A message that the rules on terms have let through. */
-export function handOn(state: RaftState, message: Message): void {
-  const leads = state.role === 'leader'
+/** Dispatches a message that has passed the term checks in `terms.ts`. */
+export function dispatchMessage(state: RaftState, message: Message): void {
+  const isLeader = state.role === 'leader'
   switch (message.kind) {
     case 'preVote':
       onPreVote(state, message)
@@ -37,30 +38,30 @@ export function handOn(state: RaftState, message: Message): void {
       onTimeoutNow(state)
       break
     case 'append':
-      if (hearLeader(state, message.from)) onAppend(state, message)
+      if (onLeaderContact(state, message.from)) onAppend(state, message)
       break
     case 'heartbeat':
-      if (hearLeader(state, message.from)) onHeartbeat(state, message)
+      if (onLeaderContact(state, message.from)) onHeartbeat(state, message)
       break
     case 'installSnapshot':
-      if (hearLeader(state, message.from)) onInstallSnapshot(state, message)
+      if (onLeaderContact(state, message.from)) onInstallSnapshot(state, message)
       break
     case 'appendReply':
-      if (isClaim(message)) onClaim(state, message)
-      else if (leads) onAppendReply(state, message)
+      if (isCommitNotice(message)) onCommitNotice(state, message)
+      else if (isLeader) onAppendReply(state, message)
       break
     case 'heartbeatReply':
-      if (leads) onHeartbeatReply(state, message)
+      if (isLeader) onHeartbeatReply(state, message)
       break
     case 'propose':
-      // What it refuses is dropped: the origin's waiter times out, as it does when a message is lost.
-      if (leads) appendProposals(state, message.proposals)
+      // Rejected proposals are dropped. The request times out at its origin, as it does when a message is lost.
+      if (isLeader) appendProposals(state, message.proposals)
       break
     case 'readIndex':
-      if (leads) onReadIndex(state, message)
+      if (isLeader) onReadIndex(state, message)
       break
     case 'readIndexReply':
-      if (!leads) onReadIndexReply(state, message)
+      if (!isLeader) onReadIndexReply(state, message)
       break
   }
 }

@@ -1,29 +1,27 @@
 /**
- * Pre-vote and vote: standing, granting, refusing, counting.
+ * Pre-vote and vote: starting an election, granting votes and counting them (Raft paper, 5.2 and 5.4.1; thesis, 4.2.3 and 9.6).
  *
- * Owns: when a vote is granted (Raft paper, 5.2 and 5.4.1; thesis, 4.2.3 and 9.6). Leaves to others: when to stand
- * (`follower.ts`), what a later term does to this member (`terms.ts`).
+ * The election timer is in `follower.ts`, and the handling of terms in `terms.ts`.
  */
 
-import { warnCandidate } from './contradiction.ts'
-import { tally } from './membership.ts'
+import { warnOutdatedCandidate } from './log-conflict.ts'
+import { tallyVotes } from './membership.ts'
 import type { PreVote, PreVoteReply, Vote, VoteReply } from './message.ts'
 import { isVote } from './message.ts'
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts'
 import type { RaftState } from './state.ts'
-import { drawTicks, holdsLease, isPromotable } from './state.ts'
+import { holdsLease, isPromotable, randomTicks } from './state.ts'
 import type { MemberId } from './types.ts'
 
-/** A write that took more election timeouts was a hang, and says nothing about other disks. */
+/** A write that took more election timeouts than this was a hang, and does not indicate how slow other disks are. */
 const DISK_TIMEOUTS_MAX = 3
 
 /**
- * Asks the others whether they would vote for this member. Does nothing on a leader, a stranger, a learner that was never a
- * voter, or a member that has yet to apply a membership change which it knows to be committed: counting by a membership that is
- * two changes old could make two majorities that do not meet.
+ * Starts a pre-vote. Does nothing on a leader, a non-member, or a learner that was never a voter. It also does nothing while a committed
+ * membership change is unapplied, because a membership that is two changes old could produce two disjoint majorities.
  */
 export function campaign(state: RaftState): void {
-  if (!mayStand(state)) return
+  if (!mayCampaign(state)) return
   becomePreCandidate(state)
   state.preVotes.set(state.id, true)
   for (const voter of state.membership.voters) {
@@ -40,23 +38,23 @@ export function campaign(state: RaftState): void {
   countPreVotes(state)
 }
 
-/** The leader hands over: stands without asking around first (thesis, 3.10), as soon as it may. */
+/** The leader is transferring leadership to this member. Starts an election without a pre-vote, as soon as that is allowed (thesis, 3.10). */
 export function onTimeoutNow(state: RaftState): void {
   if (state.role !== 'follower' || !isPromotable(state)) return
-  if (mayStand(state)) stand(state, true)
-  else state.standWhenApplied = true
+  if (mayCampaign(state)) startElection(state, true)
+  else state.campaignWhenApplied = true
 }
 
-/** Every tick: a hand-over that had to wait for a membership change. */
+/** Called every tick. Resumes a leadership transfer that had to wait for a membership change to be applied. */
 export function retryTimeoutNow(state: RaftState): void {
-  if (state.standWhenApplied && mayStand(state)) stand(state, true)
+  if (state.campaignWhenApplied && mayCampaign(state)) startElection(state, true)
 }
 
-/** Would we vote? Says nothing while the leader is known to be alive. */
+/** Handles a pre-vote request. Sends no reply while the leader is known to be alive. */
 export function onPreVote(state: RaftState, message: PreVote): void {
   if (message.term > state.term && holdsLease(state)) return
-  // The answer would overtake a vote of ours, and end that election before it is counted.
-  if (message.term > state.term && (state.awaitsSlowVotes || state.promises.some(isVote))) return
+  // The reply would overtake our own pending vote, and end that election before the vote is counted.
+  if (message.term > state.term && (state.awaitsSlowVotes || state.messagesAfterSync.some(isVote))) return
   const granted = message.term > state.term && state.log.isUpToDate(message.lastIndex, message.lastTerm)
   state.messages.push({
     kind: 'preVoteReply',
@@ -65,36 +63,36 @@ export function onPreVote(state: RaftState, message: PreVote): void {
     term: granted ? message.term : state.term,
     granted,
   })
-  if (!granted) warnCandidate(state, message.from, message.lastIndex, message.lastTerm)
+  if (!granted) warnOutdatedCandidate(state, message.from, message.lastIndex, message.lastTerm)
 }
 
-/** Votes. `terms.ts` has raised the term to the candidate's, or turned it away. */
+/** Handles a vote request. `terms.ts` has already raised our term to the candidate's, or rejected the request. */
 export function onVote(state: RaftState, message: Vote): void {
-  const free = state.vote === message.from || (state.vote === undefined && state.leader === undefined)
-  const granted = free && state.log.isUpToDate(message.lastIndex, message.lastTerm)
+  const canVote = state.vote === message.from || (state.vote === undefined && state.leader === undefined)
+  const granted = canVote && state.log.isUpToDate(message.lastIndex, message.lastTerm)
   if (granted) {
-    // Who votes for another does not ask for votes itself.
+    // A member that votes for another one stops its own campaign.
     if (state.role === 'preCandidate') becomeFollower(state, state.term, undefined)
     state.vote = message.from
     state.electionElapsed = 0
   }
   replyToVote(state, message.from, granted)
-  if (!granted) warnCandidate(state, message.from, message.lastIndex, message.lastTerm)
+  if (!granted) warnOutdatedCandidate(state, message.from, message.lastIndex, message.lastTerm)
 }
 
-/** Answers a candidate. A promise: the vote, and the term, must be on disk first. */
+/** Replies to a candidate. The reply is sent only after the vote and the term are on disk. */
 export function replyToVote(state: RaftState, to: MemberId, granted: boolean): void {
-  state.promises.push({ kind: 'voteReply', from: state.id, to, term: state.term, granted })
+  state.messagesAfterSync.push({ kind: 'voteReply', from: state.id, to, term: state.term, granted })
 }
 
-/** Counts an answer to a pre-vote; one to an earlier round of asking differs in its term. */
+/** Counts a pre-vote reply. Replies to an earlier pre-vote have a different term, and are ignored. */
 export function onPreVoteReply(state: RaftState, message: PreVoteReply): void {
   if (state.role !== 'preCandidate' || message.term !== state.term + (message.granted ? 1 : 0)) return
   if (!state.preVotes.has(message.from)) state.preVotes.set(message.from, message.granted)
   countPreVotes(state)
 }
 
-/** Counts a vote. The first answer of a member counts: messages may come twice. */
+/** Counts a vote. Only a member's first reply counts, because messages may be duplicated. */
 export function onVoteReply(state: RaftState, message: VoteReply): void {
   if (state.role !== 'candidate' && !state.votes.has(state.id)) return
   if (!state.votes.has(message.from)) state.votes.set(message.from, message.granted)
@@ -102,35 +100,35 @@ export function onVoteReply(state: RaftState, message: VoteReply): void {
 }
 
 /**
- * The last batch is on disk: a candidate's own vote may be in it, and counts from now on. Counting it earlier would let a
- * lone voter lead, and send entries to its learners, in a term that its disk could still forget.
+ * Counts a candidate's own vote once it is on disk. Counting it earlier would let a single voter become leader, and send entries to its
+ * learners, in a term that a crash could still erase from its disk.
  */
 export function countOwnVote(state: RaftState): void {
-  const { handedHardState: written } = state
+  const { prevHardState: written } = state
   if (state.role !== 'candidate' || written.term !== state.term || state.votes.has(state.id)) return
   state.votes.set(state.id, true)
   countVotes(state)
 }
 
 /**
- * Saving a vote took so many ticks. Nobody could answer in that time, and other disks may be as slow: they have to finish their present
- * write, and then save their own votes. Standing again before that would only split the votes.
+ * Extends the election timeout after saving a vote took `ticks`. No member could reply in that time, and other disks may be as slow: they
+ * have to finish their current write, and then save their own votes. A new election before that would only split the vote.
  */
-export function allowForDisks(state: RaftState, ticks: number): void {
+export function extendElectionTimeout(state: RaftState, ticks: number): void {
   const allowed = Math.min(ticks, DISK_TIMEOUTS_MAX * state.config.electionTicks)
   state.awaitsSlowVotes = true
-  state.electionTimeout += ticks + 2 * allowed + drawTicks(state.config, 2 * allowed)
+  state.electionTimeout += ticks + 2 * allowed + randomTicks(state.config, 2 * allowed)
 }
 
-function mayStand(state: RaftState): boolean {
+function mayCampaign(state: RaftState): boolean {
   return state.role !== 'leader' && isPromotable(state) && !state.log.hasUnappliedMembership()
 }
 
-function stand(state: RaftState, transfer: boolean): void {
+function startElection(state: RaftState, transfer: boolean): void {
   becomeCandidate(state)
   for (const voter of state.membership.voters) {
     if (voter === state.id) continue
-    state.promises.push({
+    state.messagesAfterSync.push({
       kind: 'vote',
       from: state.id,
       to: voter,
@@ -143,13 +141,13 @@ function stand(state: RaftState, transfer: boolean): void {
 }
 
 function countPreVotes(state: RaftState): void {
-  const counted = tally(state.membership, state.preVotes)
-  if (counted === 'won') stand(state, false)
-  if (counted === 'lost') becomeFollower(state, state.term, undefined)
+  const result = tallyVotes(state.membership, state.preVotes)
+  if (result === 'won') startElection(state, false)
+  if (result === 'lost') becomeFollower(state, state.term, undefined)
 }
 
 function countVotes(state: RaftState): void {
-  const counted = tally(state.membership, state.votes)
-  if (counted === 'won') becomeLeader(state)
-  if (counted === 'lost') becomeFollower(state, state.term, undefined)
+  const result = tallyVotes(state.membership, state.votes)
+  if (result === 'won') becomeLeader(state)
+  if (result === 'lost') becomeFollower(state, state.term, undefined)
 }

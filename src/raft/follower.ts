@@ -1,63 +1,68 @@
 /**
- * Accepting appends, heartbeats and snapshots; the election timer; handing proposals on to the leader.
- *
- * Owns: what a follower does with its leader's word (Raft paper, figure 2, AppendEntries and InstallSnapshot). Leaves to
- * others: terms (`terms.ts`), standing (`election.ts`).
+ * The follower's side of Raft: appends, heartbeats, snapshots, the election timer and forwarding proposals (Raft paper, figure 2,
+ * AppendEntries and InstallSnapshot).
  */
-import { isRefused, noteAgreement, noteSecondLeader, refuseLeader, refusesAppend } from './contradiction.ts'
+
 import { entryBytes } from './log.ts'
-import { isSound } from './membership.ts'
+import {
+  clearResolvedConflict,
+  isRejectedLeader,
+  recordSecondLeader,
+  rejectIfConflicting,
+  rejectLeader,
+} from './log-conflict.ts'
+import { isValidMembership } from './membership.ts'
 import type { Append, Heartbeat, InstallSnapshot } from './message.ts'
-import { waitForReads } from './reads.ts'
+import { advanceReadTimer } from './reads.ts'
 import { becomeFollower } from './roles.ts'
 import type { RaftState } from './state.ts'
-import { drawTicks, followClock, isPromotable } from './state.ts'
+import { followClock, isPromotable, randomTicks } from './state.ts'
 import type { Entry, Index, MemberId, Proposal, Term } from './types.ts'
 import { EntryKind } from './types.ts'
 
-/** Time passes for a member that does not lead. Decides nothing. */
-export function waitAsFollower(state: RaftState, ticks: number): void {
+/** Advances the timers of a member that is not the leader, without acting on timeouts. */
+export function advanceFollowerTimers(state: RaftState, ticks: number): void {
   state.electionElapsed += ticks
   state.goneTicksLeft = Math.max(0, state.goneTicksLeft - ticks)
-  waitForReads(state, ticks)
+  advanceReadTimer(state, ticks)
 }
 
-/** One tick of a member that does not lead. Returns whether it is time to stand. */
+/** One tick of a member that is not the leader. Returns whether it should start an election. */
 export function tickFollower(state: RaftState): boolean {
-  waitAsFollower(state, 1)
+  advanceFollowerTimers(state, 1)
   if (state.electionElapsed < state.electionTimeout) return false
   if (isPromotable(state)) return true
-  // A learner never stands; but it must not send its clients' writes to a leader that is not there any more.
+  // A learner never campaigns, but it must stop forwarding its clients' writes to a leader that is gone.
   becomeFollower(state, state.term, undefined)
   return false
 }
 
-/** The leader of this term sent something: it is alive. Returns whether this member follows it. */
-export function hearLeader(state: RaftState, leader: MemberId): boolean {
+/** Records a message from the leader of this term. Returns whether this member follows that leader. */
+export function onLeaderContact(state: RaftState, leader: MemberId): boolean {
   if (state.leader !== undefined && state.leader !== leader) {
-    noteSecondLeader(state, leader)
+    recordSecondLeader(state, leader)
     return false
   }
-  if (isRefused(state, leader)) return false
+  if (isRejectedLeader(state, leader)) return false
   state.electionElapsed = 0
   if (state.role !== 'follower' || state.leader !== leader) becomeFollower(state, state.term, leader)
   return true
 }
 
-/** The leader's process is gone: its lease ends, and the wait before standing is short, but for one that was demoted. */
-export function loseLeader(state: RaftState): void {
+/** The leader's process is gone. Ends its lease and shortens the election timeout, unless this member was demoted. */
+export function onLeaderGone(state: RaftState): void {
   state.goneTicksLeft = state.config.electionTicks
   becomeFollower(state, state.term, undefined)
-  if (!state.isLeaving) state.electionTimeout = drawTicks(state.config, state.config.goneTicksMax)
+  if (!state.isLeaving) state.electionTimeout = randomTicks(state.config, state.config.goneTicksMax)
 }
 
-/** Takes over entries, or says where the logs may agree. */
+/** Appends the leader's entries, or rejects them with a hint at where the logs may match. */
 export function onAppend(state: RaftState, message: Append): void {
   const { log } = state
   const { entries, prevIndex, prevTerm } = message
   const commitBefore = log.commitIndex
   const lastNewIndex = prevIndex + entries.length
-  if (refusesAppend(state, message)) return
+  if (rejectIfConflicting(state, message)) return
   if (!log.matches(prevIndex, prevTerm)) {
     reject(state, message)
     return
@@ -67,17 +72,17 @@ export function onAppend(state: RaftState, message: Append): void {
     if (entries.length > 0) followClock(state, (entries[entries.length - 1] as Entry).stampMs)
     log.commitTo(Math.min(message.commitIndex, lastNewIndex))
   }
-  noteAgreement(state, lastNewIndex)
-  // News of a commit alone, about entries that were acknowledged before, needs no answer: that spares a message for every
-  // commit. The same append again, sent because an answer was lost, brings no news, and is answered.
+  clearResolvedConflict(state, lastNewIndex)
+  // An append that only raises the commit index over acknowledged entries needs no reply, which saves one message per commit. If the leader
+  // repeats it because a reply was lost, it raises nothing, and gets a reply.
   const onlyCommit = entries.length === 0 && prevIndex <= state.acknowledgedIndex && log.commitIndex > commitBefore
   if (!onlyCommit) acknowledge(state, message.from, Math.max(lastNewIndex, log.commitIndex))
 }
 
-/** Follows the clock and the commit index, and answers at once. */
+/** Updates the replicated clock and the commit index, and replies without waiting for the disk. */
 export function onHeartbeat(state: RaftState, message: Heartbeat): void {
   followClock(state, message.stampMs)
-  // Never beyond our log: a leader that counts more than we hold has it from a life whose disk is lost.
+  // Capped at our last index. The leader's figure can be higher only if this member's disk lost entries that it had acknowledged.
   state.log.commitTo(Math.min(message.commitIndex, state.log.lastIndex))
   state.messages.push({
     kind: 'heartbeatReply',
@@ -88,15 +93,15 @@ export function onHeartbeat(state: RaftState, message: Heartbeat): void {
   })
 }
 
-/** The rows of a snapshot are staged. Accepts it only when it brings something new. */
+/** Handles a snapshot whose rows are already staged. Installs it only if it contains something new. */
 export function onInstallSnapshot(state: RaftState, message: InstallSnapshot): void {
   const { log } = state
   const { snapshot } = message
-  if (!isSound(snapshot.membership)) return
+  if (!isValidMembership(snapshot.membership)) return
   if (snapshot.index > log.commitIndex) {
-    // It cannot show whether it holds what its senders were refused for, and would take the place of the only copy.
-    if (state.contradiction?.kind === 'refused') {
-      refuseLeader(state, message.from)
+    // After a log conflict, the snapshot may lack the entries in dispute, and installing it would destroy their only copy.
+    if (state.logConflict?.kind === 'refused') {
+      rejectLeader(state, message.from)
       return
     }
     if (log.termAt(snapshot.index) === snapshot.term) {
@@ -111,8 +116,8 @@ export function onInstallSnapshot(state: RaftState, message: InstallSnapshot): v
   acknowledge(state, message.from, log.commitIndex)
 }
 
-/** Keeps proposals for the leader until the end of the turn. Returns whether there was room. */
-export function addForwards(state: RaftState, proposals: readonly Proposal[]): boolean {
+/** Queues proposals to be forwarded to the leader with the next batch. Returns false if the queue is full. */
+export function queueForwardedProposals(state: RaftState, proposals: readonly Proposal[]): boolean {
   let bytes = state.forwardBytes
   for (const proposal of proposals) bytes += entryBytes(proposal)
   if (bytes > state.config.uncommittedBytesMax && state.forwards.length > 0) return false
@@ -121,8 +126,8 @@ export function addForwards(state: RaftState, proposals: readonly Proposal[]): b
   return true
 }
 
-/** Once a turn: sends what was kept, in messages of bounded size. A membership change travels alone: it may be refused. */
-export function sendForwards(state: RaftState): void {
+/** Forwards the queued proposals in messages of bounded size. A membership change gets its own message, because the leader may reject it. */
+export function sendForwardedProposals(state: RaftState): void {
   const { forwards, leader } = state
   if (forwards.length === 0 || leader === undefined) return
   state.forwards = []
@@ -151,25 +156,25 @@ function chunkEnd(forwards: readonly Proposal[], from: number, bytesMax: number)
 
 function reject(state: RaftState, message: Append): void {
   const { log } = state
-  // All that is committed agrees with every later leader, so the hint need not go below it.
-  const hintIndex = Math.max(log.agreeAt(message.prevIndex, message.prevTerm), log.commitIndex)
+  // Committed entries match the log of every later leader, so the hint need not be below the commit index.
+  const hintIndex = Math.max(log.findConflictByTerm(message.prevIndex, message.prevTerm), log.commitIndex)
   const hintTerm = log.termAt(hintIndex)
   replyToAppend(state, message.from, true, message.prevIndex, hintIndex, hintTerm ?? 0)
 }
 
-/** Says, once it is on disk, up to where our log is the leader's. One answer serves all appends of a turn. */
+/** Acknowledges the log up to `matchIndex`, once it is on disk. One reply covers all appends of a batch. */
 function acknowledge(state: RaftState, to: MemberId, matchIndex: Index): void {
   state.acknowledgedIndex = Math.max(state.acknowledgedIndex, matchIndex)
-  const last = state.promises[state.promises.length - 1]
+  const last = state.messagesAfterSync[state.messagesAfterSync.length - 1]
   if (last?.kind === 'appendReply' && !last.rejected && last.to === to && last.term === state.term) {
-    state.promises.pop()
+    state.messagesAfterSync.pop()
     replyToAppend(state, to, false, Math.max(matchIndex, last.matchIndex), 0, 0)
   } else {
     replyToAppend(state, to, false, matchIndex, 0, 0)
   }
 }
 
-/** Answers an append. Also tells a leader of an earlier term, by its header, that it is one. */
+/** Replies to an append. The term in the reply also informs a leader of an earlier term that it is deposed. */
 export function replyToAppend(
   state: RaftState,
   to: MemberId,
@@ -178,7 +183,7 @@ export function replyToAppend(
   hintIndex: Index,
   hintTerm: Term,
 ): void {
-  state.promises.push({
+  state.messagesAfterSync.push({
     kind: 'appendReply',
     from: state.id,
     to,

@@ -1,15 +1,15 @@
 /**
- * Proposals, acknowledgements, commit, check-quorum, handing over leadership.
+ * The leader's side of Raft: proposals, acknowledgements, commit, check-quorum and leadership transfer.
  *
- * Owns: what a leader does with what it hears. Leaves to others: what to send when (`replication.ts`), reads (`reads.ts`).
+ * `replication.ts` decides what to send, and `reads.ts` handles reads.
  */
 import assert from 'node:assert'
-import { noteAgreement, noteLacking } from './contradiction.ts'
 import { entryBytes } from './log.ts'
+import { clearResolvedConflict, recordMissingEntries } from './log-conflict.ts'
 import { applyChange, isMember, isVoter, majority, majorityIndex } from './membership.ts'
 import type { AppendReply, HeartbeatReply } from './message.ts'
 import type { Progress } from './progress.ts'
-import { beginRound, finishRoundIfProved } from './reads.ts'
+import { beginRound, finishRoundIfConfirmed } from './reads.ts'
 import { sendAppends, sendHeartbeats, sendReadRound, sendTimeoutNow } from './replication.ts'
 import { appendProposal, becomeFollower, syncFollowers } from './roles.ts'
 import type { RaftState } from './state.ts'
@@ -18,28 +18,29 @@ import type { Index, MemberId, MembershipChange, Proposal } from './types.ts'
 import { EntryKind } from './types.ts'
 
 /**
- * What became of proposals; all of them or none.
- * - `accepted`: in the log of the leader, or on the way there. Not committed, and it may never be.
- * - `noLeader`: no leader is known, or it is handing over. Nothing happened.
- * - `overloaded`: too many bytes are waiting to be committed. Nothing happened.
- * - `membershipPending`: a membership change came before the leader has committed in its own term, or while another one is
- *   not applied yet. Nothing happened.
+ * The result of proposing a batch, which is accepted or rejected as a whole.
+ * - `accepted`: in the leader's log, or being forwarded to it. Not committed, and it may never be.
+ * - `noLeader`: no leader is known, or it is transferring leadership.
+ * - `overloaded`: too many bytes are waiting to be committed.
+ * - `membershipPending`: a membership change came before the leader's first commit in its term, or while another is unapplied.
+ *
+ * A rejected batch has no effect.
  */
-export type ProposeAnswer = 'accepted' | 'noLeader' | 'overloaded' | 'membershipPending'
+export type ProposeResult = 'accepted' | 'noLeader' | 'overloaded' | 'membershipPending'
 
-/** Time passes for a leader, and for what it knows of its followers. Decides nothing. */
-export function waitAsLeader(state: RaftState, ticks: number): void {
+/** Advances the timers of a leader and of its followers' progress, without acting on timeouts. */
+export function advanceLeaderTimers(state: RaftState, ticks: number): void {
   state.heartbeatElapsed += ticks
   state.electionElapsed += ticks
   state.transferElapsed += ticks
-  for (const follower of state.followers) follower.wait(ticks)
+  for (const follower of state.followers) follower.addSilentTicks(ticks)
 }
 
 /** One tick of a leader. */
 export function tickLeader(state: RaftState): void {
   const { config } = state
-  tellCommit(state)
-  waitAsLeader(state, 1)
+  broadcastCommit(state)
+  advanceLeaderTimers(state, 1)
   tickTransfer(state)
   if (state.electionElapsed >= config.electionTicks) {
     state.electionElapsed = 0
@@ -54,43 +55,43 @@ export function tickLeader(state: RaftState): void {
   }
 }
 
-/** A hand-over is given up after an election timeout; by a leader that does not vote it is begun anew. */
+/** Aborts a leadership transfer after an election timeout. A leader that is no longer a voter starts another one. */
 function tickTransfer(state: RaftState): void {
   if (state.transferTarget !== undefined && state.transferElapsed < state.config.electionTicks) return
   if (isVoter(state.membership, state.id)) state.transferTarget = undefined
-  else handOverAsLearner(state)
+  else transferAfterDemotion(state)
 }
 
-/** Has every follower told of the commit index at the end of this turn. */
-export function tellCommit(state: RaftState): void {
+/** Makes the next batch send the commit index to every follower. */
+export function broadcastCommit(state: RaftState): void {
   for (const follower of state.followers) follower.commitDue = true
 }
 
-/** Once a turn: sends what the turn's inputs made due; one heartbeat, however many intervals passed during a slow write. */
-export function sendTurn(state: RaftState): void {
-  const began = beginRound(state)
+/** Sends the messages for one batch. It sends one heartbeat, however many intervals passed during a slow write. */
+export function sendLeaderMessages(state: RaftState): void {
+  const isNewRound = beginRound(state)
   if (state.heartbeatDue) {
     sendHeartbeats(state)
     requestTransfer(state)
-  } else if (began) {
+  } else if (isNewRound) {
     sendReadRound(state)
   }
   sendAppends(state)
 }
 
-/** Leads no longer; nobody is known to lead. */
+/** Becomes a follower without a known leader. */
 export function stepDown(state: RaftState): void {
   becomeFollower(state, state.term, undefined)
 }
 
-/** Leads no longer, and asks the voter with the longest log to stand at once. There has to be another voter. */
-export function abdicate(state: RaftState): void {
-  sendTimeoutNow(state, heirOf(state))
+/** Sends `timeoutNow` to the voter with the longest log, and steps down. There must be another voter. */
+export function transferAndStepDown(state: RaftState): void {
+  sendTimeoutNow(state, pickTransferee(state))
   stepDown(state)
 }
 
 /** Appends proposals of this member's clients or a follower's. */
-export function appendProposals(state: RaftState, proposals: readonly Proposal[]): ProposeAnswer {
+export function appendProposals(state: RaftState, proposals: readonly Proposal[]): ProposeResult {
   if (state.transferTarget !== undefined) return 'noLeader'
   let bytes = 0
   let changes = 0
@@ -98,7 +99,7 @@ export function appendProposals(state: RaftState, proposals: readonly Proposal[]
     bytes += entryBytes(proposal)
     if (proposal.kind === EntryKind.membership) changes++
   }
-  // A proposal larger than the limit must be possible at some time: when nothing else waits.
+  // A proposal larger than the limit is accepted when nothing else is uncommitted. Otherwise it could never succeed.
   const full = state.uncommittedBytes + bytes > state.config.uncommittedBytesMax
   if (full && state.uncommittedBytes > 0) return 'overloaded'
   if (changes > 0 && (changes > 1 || !mayChangeMembership(state))) return 'membershipPending'
@@ -109,31 +110,31 @@ export function appendProposals(state: RaftState, proposals: readonly Proposal[]
   return 'accepted'
 }
 
-/** A follower answered an append or a snapshot. */
+/** Handles a follower's reply to an append or a snapshot. */
 export function onAppendReply(state: RaftState, reply: AppendReply): void {
   const { log } = state
   const follower = state.progress.get(reply.from)
-  // No longer a member: its word counts for nothing.
+  // The sender is no longer a member, so its reply is ignored.
   if (follower === undefined) return
   if (reply.matchIndex > log.lastIndex) {
-    // It acknowledges what is committed at its end, and that is more than there is here.
-    if (!reply.rejected) noteLacking(state, follower.id, reply.matchIndex)
+    // The follower acknowledges its own commit index, which is beyond the end of this log.
+    if (!reply.rejected) recordMissingEntries(state, follower.id, reply.matchIndex)
     return
   }
-  follower.answered()
+  follower.markActive()
   if (reply.rejected) {
-    if (follower.hasLost(reply.matchIndex)) {
-      // A voter's word was counted: what is gone cannot be reverted, and the probe is repeated after a heartbeat.
+    if (follower.indicatesDataLoss(reply.matchIndex)) {
+      // A voter's acknowledgements have counted toward commits and cannot be withdrawn. The probe is repeated after a heartbeat.
       if (isVoter(state.membership, follower.id)) {
-        if (follower.confirmLoss()) state.lostVoter = follower.id
+        if (follower.confirmDataLoss()) state.lostVoter = follower.id
         return
       }
-      follower.forget()
+      follower.resetMatch()
     }
-    follower.backOff(reply.matchIndex, log.agreeAt(reply.hintIndex, reply.hintTerm))
+    follower.backOff(reply.matchIndex, log.findConflictByTerm(reply.hintIndex, reply.hintTerm))
     return
   }
-  noteAgreement(state, reply.matchIndex)
+  clearResolvedConflict(state, reply.matchIndex)
   const advanced = follower.acknowledge(reply.matchIndex)
   const agreed = follower.state === 'probe' && reply.matchIndex === follower.matchIndex
   const caughtUp = follower.state === 'snapshot' && follower.matchIndex >= log.compactIndex
@@ -143,18 +144,17 @@ export function onAppendReply(state: RaftState, reply: AppendReply): void {
   if (follower.id === state.transferTarget) requestTransfer(state)
 }
 
-/** A follower answered a heartbeat. */
 export function onHeartbeatReply(state: RaftState, reply: HeartbeatReply): void {
   const follower = state.progress.get(reply.from)
   if (follower === undefined) return
-  follower.heard(state.log.lastIndex)
+  follower.onHeartbeatReply(state.log.lastIndex)
   if (reply.readRound <= follower.readRound) return
   follower.readRound = reply.readRound
-  finishRoundIfProved(state)
+  finishRoundIfConfirmed(state)
 }
 
-/** Our own disk has kept what the last batch held: the leader acknowledges to itself. */
-export function acknowledgeOwn(state: RaftState): void {
+/** Counts the leader's own log toward the majority, once the last batch is on its disk. */
+export function acknowledgeOwnWrite(state: RaftState): void {
   if (state.own?.acknowledge(state.log.writtenIndex)) advanceCommit(state)
 }
 
@@ -170,16 +170,16 @@ function advanceCommit(state: RaftState): void {
   const before = log.commitIndex
   if (index <= before || log.termAt(index) !== state.term) return
   log.commitTo(index)
-  hurryOrigins(state, before, index)
-  // A membership change was committed, or what may hold one, of before this leader took office. Followers hear of it in the batch
-  // that applies it: the change may be that one of them is sent nothing any more.
-  if (state.membershipIndex > before && state.membershipIndex <= index) tellCommit(state)
+  notifyOriginsOfCommit(state, before, index)
+  // A membership change was committed, or entries of an earlier leader that may contain one. Followers get the commit index in the batch
+  // that applies the change, because a follower that it removes gets no later messages.
+  if (state.membershipIndex > before && state.membershipIndex <= index) broadcastCommit(state)
   state.uncommittedBytes -= log.bytesBetween(before, index)
 }
 
 /**
- * Hands leadership to `to`: brings it up to date, then asks it to stand (thesis, 3.10). Proposals are refused until it
- * leads, or an election timeout has passed. Returns false where that cannot be: not to a voter, or to itself.
+ * Starts a leadership transfer: brings `to` up to date, then sends it `timeoutNow` (thesis, 3.10). Proposals are rejected until it leads or
+ * an election timeout has passed. Returns false if `to` is this member or not a voter.
  */
 export function beginTransfer(state: RaftState, to: MemberId): boolean {
   if (to === state.id || !isVoter(state.membership, to)) return false
@@ -190,7 +190,7 @@ export function beginTransfer(state: RaftState, to: MemberId): boolean {
   return true
 }
 
-/** A membership change is applied, on whoever it is. */
+/** Applies a membership change, in any role. */
 export function changeMembership(state: RaftState, change: MembershipChange): void {
   const before = state.membership
   state.membership = applyChange(before, change)
@@ -201,51 +201,51 @@ export function changeMembership(state: RaftState, change: MembershipChange): vo
   else if (state.role !== 'follower' && !votes) stepDown(state)
 }
 
-/** `state.membership` is a new one. */
+/** Updates the leader after `state.membership` has changed. */
 function onMembershipApplied(state: RaftState): void {
   if (!isMember(state.membership, state.id)) {
-    abdicate(state)
+    transferAndStepDown(state)
     return
   }
   syncFollowers(state)
   if (!isVoter(state.membership, state.id)) {
-    handOverAsLearner(state)
+    transferAfterDemotion(state)
   } else if (state.transferTarget !== undefined && !isVoter(state.membership, state.transferTarget)) {
     state.transferTarget = undefined
   }
   advanceCommit(state)
-  finishRoundIfProved(state)
+  finishRoundIfConfirmed(state)
 }
 
 /**
- * Up to here every follower that is being heard has the log, or is being given it as a snapshot; what comes after will be
- * asked for. A snapshot under way counts even where its receiver is too busy to answer: the end of its transfer is reported.
- * Infinite where nobody follows.
+ * The lowest index that an active follower has, or is receiving as a snapshot. The entries after it are still needed. A snapshot in
+ * progress counts even if its receiver is too busy to reply, because the end of the transfer is always reported. Infinity if there is no
+ * such follower.
  */
-export function heldIndex(state: RaftState): Index {
-  let held = Number.POSITIVE_INFINITY
+export function retainAfterIndex(state: RaftState): Index {
+  let lowest = Number.POSITIVE_INFINITY
   for (const follower of state.followers) {
     if (!follower.recentActive && follower.state !== 'snapshot') continue
-    held = Math.min(held, Math.max(follower.matchIndex, follower.snapshotIndex))
+    lowest = Math.min(lowest, Math.max(follower.matchIndex, follower.snapshotIndex))
   }
-  return held
+  return lowest
 }
 
-/** A follower's process is gone: it counts as silent until it is heard of again. */
-export function loseFollower(state: RaftState, id: MemberId): void {
+/** A follower's process is gone. It counts as inactive until it replies again. */
+export function onFollowerGone(state: RaftState, id: MemberId): void {
   const follower = state.progress.get(id)
   if (follower === undefined || id === state.id) return
-  follower.left()
+  follower.markInactive()
   if (follower.state === 'replicate') follower.becomeProbe()
 }
 
-/** A message to a follower was dropped: what was sent ahead may be lost. */
+/** A message to a follower was dropped, so pipelined appends may be lost. Falls back to probing. */
 export function probeFollower(state: RaftState, id: MemberId): void {
   const follower = state.progress.get(id)
   if (follower?.state === 'replicate' && id !== state.id) follower.becomeProbe()
 }
 
-/** The transfer of a snapshot has ended; when `ok`, its rows are staged there, and an acknowledgement will follow. */
+/** A snapshot transfer has ended. If `ok`, the follower has staged it, and an acknowledgement will follow. */
 export function onSnapshotReport(state: RaftState, id: MemberId, ok: boolean): void {
   const follower = state.progress.get(id)
   if (follower?.state !== 'snapshot') return
@@ -254,17 +254,17 @@ export function onSnapshotReport(state: RaftState, id: MemberId, ok: boolean): v
     return
   }
   follower.becomeProbe()
-  // The acknowledgement is on its way. If it is lost, the next heartbeat's answer lets a probe go.
+  // Wait for the acknowledgement. If it is lost, the next heartbeat reply triggers a probe.
   follower.probeSent = true
 }
 
-/** Clients of followers wait for their member to apply what was just committed: those are told at once. */
-function hurryOrigins(state: RaftState, after: Index, to: Index): void {
-  let hurried = state.id
+/** Sends the commit index immediately to followers that proposed the newly committed entries, because their clients are waiting. */
+function notifyOriginsOfCommit(state: RaftState, after: Index, to: Index): void {
+  let lastNotified = state.id
   for (let index = after + 1; index <= to; index++) {
     const origin = state.log.originAt(index)
-    if (origin === hurried || origin === state.id) continue
-    hurried = origin
+    if (origin === lastNotified || origin === state.id) continue
+    lastNotified = origin
     const follower = state.progress.get(origin)
     if (follower !== undefined) follower.commitDue = true
   }
@@ -282,7 +282,7 @@ function mayChangeMembership(state: RaftState): boolean {
   return hasCommittedInTerm(state) && state.membershipIndex <= state.log.appliedIndex
 }
 
-/** Asks the target to stand if it has the whole log. Repeated with every heartbeat, for the request may be lost. */
+/** Sends `timeoutNow` to the transferee if it has the whole log. Repeated with every heartbeat, because the message may be lost. */
 function requestTransfer(state: RaftState): void {
   const target = state.transferTarget
   if (target === undefined) return
@@ -290,24 +290,25 @@ function requestTransfer(state: RaftState): void {
 }
 
 /**
- * The leader was demoted. It leads on, uncounted, until another leads (thesis, 4.2.2): whoever holds the change and does not
- * know yet that it is committed may need this member's vote, which a longer log would refuse. So the heir is given the log
- * and the commit index, and is asked to stand with every heartbeat; when an election timeout has passed, another one is.
+ * Transfers leadership after the leader was demoted. It keeps leading, without counting itself, until another member leads (thesis, 4.2.2).
+ * A member that does not know yet that the change is committed may need this member's vote, and would not get it with a shorter log. So the
+ * transferee is sent the log, the commit index, and `timeoutNow` with every heartbeat. After an election timeout, another transferee is
+ * chosen.
  */
-function handOverAsLearner(state: RaftState): void {
-  state.transferTarget = heirOf(state)
+function transferAfterDemotion(state: RaftState): void {
+  state.transferTarget = pickTransferee(state)
   state.transferElapsed = 0
   requestTransfer(state)
 }
 
-/** Who takes over from a leader that does not vote: not who was asked in vain, if there is a choice; then who has most. */
-function heirOf(state: RaftState): MemberId {
-  let heir: Progress | undefined
+/** Picks the voter with the longest log. It avoids the current transferee, whose transfer has failed, if there is another voter. */
+function pickTransferee(state: RaftState): MemberId {
+  let transferee: Progress | undefined
   for (const follower of state.followers) {
     if (!isVoter(state.membership, follower.id)) continue
-    if (heir === undefined || heir.id === state.transferTarget) heir = follower
-    else if (follower.id !== state.transferTarget && follower.matchIndex > heir.matchIndex) heir = follower
+    if (transferee === undefined || transferee.id === state.transferTarget) transferee = follower
+    else if (follower.id !== state.transferTarget && follower.matchIndex > transferee.matchIndex) transferee = follower
   }
-  assert(heir !== undefined, 'the last voter is never removed')
-  return heir.id
+  assert(transferee !== undefined, 'the last voter is never removed')
+  return transferee.id
 }

@@ -1,17 +1,14 @@
 /**
- * The log in memory: the tail since the last compaction, and the marks on it.
- *
- * Owns: entries, the compaction point, and which index is committed, handed out for applying, handed out for writing, on
- * disk. Leaves to others: when an entry may be committed (`leader.ts`), where entries come from, and the disk itself.
+ * The in-memory Raft log: the entries since the last compaction, and the committed, applied, submitted and written indexes. It does no I/O.
  */
 import assert from 'node:assert'
 import type { Entry, Index, MemberId, Proposal, SnapshotMeta, Term } from './types.ts'
 import { EntryKind } from './types.ts'
 
-/** What an entry costs besides its data, in memory and in a message, roughly; so that empty entries count too. */
+/** The approximate size of an entry without its data, in memory and in a message. It makes empty entries count toward limits. */
 const ENTRY_OVERHEAD_BYTES = 64
 
-/** Dead slots before the tail is copied down. Below this a copy would cost more than the memory is worth. */
+/** Compacted slots that must accumulate before the array is copied. With fewer, the copy costs more than the memory is worth. */
 const DEAD_SLOTS_MIN = 1024
 
 const NO_ENTRIES: readonly Entry[] = []
@@ -21,7 +18,7 @@ export function entryBytes(entry: Proposal): number {
   return entry.data.byteLength + ENTRY_OVERHEAD_BYTES
 }
 
-/** What the log starts from. */
+/** The persisted state that the log is created from. */
 export interface LogStart {
   /** The compaction point: the entry before the first one kept. Index 0 and term 0 for a new log. */
   readonly snapshot: SnapshotMeta
@@ -32,19 +29,19 @@ export interface LogStart {
 }
 
 /**
- * Invariants: compactIndex ≤ appliedIndex ≤ commitIndex ≤ lastIndex; writtenIndex ≤ handedIndex ≤ lastIndex; indexes are
- * contiguous; terms and stamps never decrease from one entry to the next.
+ * Invariants: compactIndex ≤ appliedIndex ≤ commitIndex ≤ lastIndex; writtenIndex ≤ submittedIndex ≤ lastIndex; indexes are contiguous;
+ * terms and timestamps never decrease from one entry to the next.
  */
 export class RaftLog {
   #tail: Entry[]
-  /** Slots of `#tail` that held compacted entries. The entry at index i lies in slot `#dead + i - #compactIndex - 1`. */
-  #dead = 0
+  /** Slots of `#tail` that held compacted entries. The entry at index i is in slot `#deadSlots + i - #compactIndex - 1`. */
+  #deadSlots = 0
   #compactIndex: Index
   #compactTerm: Term
   #compactStampMs: number
   #commitIndex: Index
   #appliedIndex: Index
-  #handedIndex: Index
+  #submittedIndex: Index
   #writtenIndex: Index
 
   constructor(start: LogStart) {
@@ -53,7 +50,7 @@ export class RaftLog {
     this.#compactIndex = snapshot.index
     this.#compactTerm = snapshot.term
     this.#compactStampMs = snapshot.stampMs
-    this.#handedIndex = this.lastIndex
+    this.#submittedIndex = this.lastIndex
     this.#writtenIndex = this.lastIndex
     // The commit index on disk may lag behind what was applied; both were learnt from a majority.
     this.#commitIndex = Math.max(start.commitIndex, start.appliedIndex, snapshot.index)
@@ -78,36 +75,36 @@ export class RaftLog {
   }
 
   get lastIndex(): Index {
-    return this.#compactIndex + this.#tail.length - this.#dead
+    return this.#compactIndex + this.#tail.length - this.#deadSlots
   }
 
   get lastTerm(): Term {
-    return this.#tail.length === this.#dead ? this.#compactTerm : (this.#tail[this.#tail.length - 1] as Entry).term
+    return this.#tail.length === this.#deadSlots ? this.#compactTerm : (this.#tail[this.#tail.length - 1] as Entry).term
   }
 
-  /** The highest stamp in the log: stamps never decrease. */
+  /** The timestamp of the last entry, which is the highest in the log. */
   get lastStampMs(): number {
-    return this.#tail.length === this.#dead
+    return this.#tail.length === this.#deadSlots
       ? this.#compactStampMs
       : (this.#tail[this.#tail.length - 1] as Entry).stampMs
   }
 
-  /** Up to here a majority's disks hold the log. */
+  /** The highest index known to be on the disks of a majority. */
   get commitIndex(): Index {
     return this.#commitIndex
   }
 
-  /** Up to here entries were handed out for applying. */
+  /** The last entry that was returned for applying. */
   get appliedIndex(): Index {
     return this.#appliedIndex
   }
 
-  /** Up to here entries were handed out for writing. */
-  get handedIndex(): Index {
-    return this.#handedIndex
+  /** The last entry that was returned for writing to disk. */
+  get submittedIndex(): Index {
+    return this.#submittedIndex
   }
 
-  /** Up to here this member's own disk holds the log. */
+  /** The last entry that is on this member's own disk. */
   get writtenIndex(): Index {
     return this.#writtenIndex
   }
@@ -126,21 +123,21 @@ export class RaftLog {
     return entry.stampMs
   }
 
-  /** Whether a log that ends so is at least as complete as ours (Raft paper, 5.4.1). */
+  /** Whether a log with this last entry is at least as up to date as ours (Raft paper, 5.4.1). */
   isUpToDate(lastIndex: Index, lastTerm: Term): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex)
   }
 
-  /** Whether the entry at `index` has `term`. What is committed equals the log of every later leader (5.4.3). */
+  /** Whether the entry at `index` has `term`. Committed entries always match the log of a later leader (5.4.3). */
   matches(index: Index, term: Term): boolean {
     return index <= this.#commitIndex || this.termAt(index) === term
   }
 
   /**
-   * Whether a leader's entries after `prevIndex`, or the one there, differ from what is committed here. What both have compacted cannot be
-   * compared.
+   * Whether the leader's entry at `prevIndex`, or any of `entries`, differs from an entry that is committed here. Compacted entries cannot
+   * be compared.
    */
-  contradicts(prevIndex: Index, prevTerm: Term, entries: readonly Entry[]): boolean {
+  conflictsWithCommitted(prevIndex: Index, prevTerm: Term, entries: readonly Entry[]): boolean {
     const from = Math.max(prevIndex, this.#compactIndex)
     const to = Math.min(prevIndex + entries.length, this.#commitIndex)
     for (let index = from; index <= to; index++) {
@@ -154,13 +151,13 @@ export class RaftLog {
    * The highest index at or below `index` whose term is at most `term`: the last place at which a log with an entry of
    * `term` at `index` can agree with this one. Stops at the compaction point.
    */
-  agreeAt(index: Index, term: Term): Index {
+  findConflictByTerm(index: Index, term: Term): Index {
     let at = Math.min(index, this.lastIndex)
     while (at > this.#compactIndex && (this.#at(at) as Entry).term > term) at--
     return at
   }
 
-  /** Whether a membership change is among the entries that are committed and not yet handed out for applying. */
+  /** Whether a membership change is committed but has not been returned for applying yet. */
   hasUnappliedMembership(): boolean {
     for (let index = this.#appliedIndex + 1; index <= this.#commitIndex; index++) {
       if ((this.#at(index) as Entry).kind === EntryKind.membership) return true
@@ -176,8 +173,8 @@ export class RaftLog {
   }
 
   /**
-   * Takes over a leader's entries after `prevIndex`, which must match. Skips those that are here already, and cuts off
-   * what conflicts (Raft paper, figure 2, AppendEntries 3 and 4). Never cuts because a message is short: it may be old.
+   * Merges a leader's entries after `prevIndex`, which must match. Skips entries that are already present, and truncates at the first
+   * conflict (Raft paper, figure 2, AppendEntries 3 and 4). A short message never truncates the log, because it may be stale.
    */
   merge(prevIndex: Index, entries: readonly Entry[]): void {
     let skip = Math.max(0, this.#compactIndex - prevIndex)
@@ -202,7 +199,7 @@ export class RaftLog {
     return bytes
   }
 
-  /** Whose client waits for the entry at `index`, which must be kept. */
+  /** The member that proposed the entry at `index`, which must not be compacted. */
   originAt(index: Index): MemberId {
     const entry = this.#at(index)
     assert(entry !== undefined, 'an origin is asked of a kept entry')
@@ -217,19 +214,19 @@ export class RaftLog {
 
   /** Whether `takeUnwritten` would return something. */
   hasUnwritten(): boolean {
-    return this.#handedIndex < this.lastIndex
+    return this.#submittedIndex < this.lastIndex
   }
 
-  /** Hands out what the disk does not have yet. */
+  /** Returns the entries that have not been submitted to the disk yet, and marks them as submitted. */
   takeUnwritten(): readonly Entry[] {
-    const from = Math.max(this.#handedIndex, this.#compactIndex) + 1
-    this.#handedIndex = this.lastIndex
+    const from = Math.max(this.#submittedIndex, this.#compactIndex) + 1
+    this.#submittedIndex = this.lastIndex
     return from > this.lastIndex ? NO_ENTRIES : this.#take(from, this.lastIndex, Number.POSITIVE_INFINITY)
   }
 
-  /** What was handed out is on disk, except what was cut off since. */
+  /** Marks the submitted entries as written, except those that were truncated since. */
   markWritten(): void {
-    this.#writtenIndex = this.#handedIndex
+    this.#writtenIndex = this.#submittedIndex
   }
 
   /** Whether `takeCommitted` would return something. */
@@ -237,7 +234,7 @@ export class RaftLog {
     return this.#appliedIndex < this.#commitIndex
   }
 
-  /** Hands out committed entries for applying, up to `bytesMax` and `countMax` (1 or more) but at least one, if any. */
+  /** Returns the next committed entries for applying, up to `bytesMax` and `countMax` (1 or more), but at least one if there is any. */
   takeCommitted(bytesMax: number, countMax: number): readonly Entry[] {
     if (!this.hasCommitted()) return NO_ENTRIES
     const to = Math.min(this.#commitIndex, this.#appliedIndex + countMax)
@@ -246,35 +243,35 @@ export class RaftLog {
     return entries
   }
 
-  /** Forgets entries up to `index`, at most the applied index. Copies the tail down only now and then. */
+  /** Discards entries up to `index`, which must be applied. The array is copied only occasionally. */
   compact(index: Index): void {
     assert(index <= this.#appliedIndex, 'only applied entries can be forgotten')
     if (index <= this.#compactIndex) return
     const entry = this.#at(index) as Entry
-    const dead = this.#dead + index - this.#compactIndex
+    const dead = this.#deadSlots + index - this.#compactIndex
     // The slots stay for a while. Their entries must not, since each may hold megabytes.
-    this.#tail.fill(undefined as unknown as Entry, this.#dead, dead)
-    this.#dead = dead
+    this.#tail.fill(undefined as unknown as Entry, this.#deadSlots, dead)
+    this.#deadSlots = dead
     this.#compactIndex = index
     this.#compactTerm = entry.term
     this.#compactStampMs = entry.stampMs
-    if (this.#dead >= DEAD_SLOTS_MIN && this.#dead * 2 >= this.#tail.length) {
-      this.#tail = this.#tail.slice(this.#dead)
-      this.#dead = 0
+    if (this.#deadSlots >= DEAD_SLOTS_MIN && this.#deadSlots * 2 >= this.#tail.length) {
+      this.#tail = this.#tail.slice(this.#deadSlots)
+      this.#deadSlots = 0
     }
   }
 
-  /** Becomes the empty log after a snapshot, of which the disk knows nothing until the next batch is written. */
+  /** Resets to an empty log that starts after `snapshot`. Nothing counts as written until the next batch is on disk. */
   restore(snapshot: SnapshotMeta): void {
     assert(snapshot.index > this.#commitIndex, 'a snapshot never takes back what is committed')
     this.#tail = []
-    this.#dead = 0
+    this.#deadSlots = 0
     this.#compactIndex = snapshot.index
     this.#compactTerm = snapshot.term
     this.#compactStampMs = snapshot.stampMs
     this.#commitIndex = snapshot.index
     this.#appliedIndex = snapshot.index
-    this.#handedIndex = 0
+    this.#submittedIndex = 0
     this.#writtenIndex = 0
   }
 
@@ -283,17 +280,17 @@ export class RaftLog {
     assert(this.#compactIndex <= this.#appliedIndex, 'only applied entries are compacted')
     assert(this.#appliedIndex <= this.#commitIndex, 'only committed entries are applied')
     assert(this.#commitIndex <= this.lastIndex, 'only entries that are here are committed')
-    assert(this.#writtenIndex <= this.#handedIndex, 'only what was handed out is written')
-    assert(this.#handedIndex <= this.lastIndex, 'only entries that are here are handed out')
+    assert(this.#writtenIndex <= this.#submittedIndex, 'only what was handed out is written')
+    assert(this.#submittedIndex <= this.lastIndex, 'only entries that are here are handed out')
   }
 
   #at(index: Index): Entry | undefined {
-    return index > this.#compactIndex ? this.#tail[this.#dead + index - this.#compactIndex - 1] : undefined
+    return index > this.#compactIndex ? this.#tail[this.#deadSlots + index - this.#compactIndex - 1] : undefined
   }
 
   #take(from: Index, to: Index, bytesMax: number): readonly Entry[] {
-    const first = this.#dead + from - this.#compactIndex - 1
-    const end = this.#dead + to - this.#compactIndex
+    const first = this.#deadSlots + from - this.#compactIndex - 1
+    const end = this.#deadSlots + to - this.#compactIndex
     let last = first
     let bytes = 0
     while (last < end) {
@@ -306,9 +303,9 @@ export class RaftLog {
 
   #truncateFrom(index: Index): void {
     assert(index > this.#commitIndex, 'a committed entry is never cut off')
-    this.#tail.length = this.#dead + index - this.#compactIndex - 1
-    // The disk may still hold what was cut off. It counts as unwritten, so that the new entries overwrite it.
-    this.#handedIndex = Math.min(this.#handedIndex, index - 1)
+    this.#tail.length = this.#deadSlots + index - this.#compactIndex - 1
+    // The disk may still hold the truncated entries. Their indexes count as unwritten, so that the new entries overwrite them.
+    this.#submittedIndex = Math.min(this.#submittedIndex, index - 1)
     this.#writtenIndex = Math.min(this.#writtenIndex, index - 1)
   }
 }

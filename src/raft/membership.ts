@@ -1,8 +1,5 @@
 /**
- * Voters and learners: who is in, what a majority is, and what one change makes of them.
- *
- * Owns: the records' order and disjointness, majorities. Leaves to others: when a change may be proposed (`leader.ts`) and
- * when it takes effect (`raft.ts`).
+ * Pure functions on the set of voters and learners: lookups, majorities, vote counting and applying one change.
  */
 import assert from 'node:assert'
 import type { Index, MemberId, Membership, MembershipChange } from './types.ts'
@@ -16,8 +13,8 @@ export function makeMembership(voters: readonly MemberId[], learners: readonly M
   return membership
 }
 
-/** Whether somebody votes, and each is listed once. A snapshot of a damaged peer may say otherwise. */
-export function isSound({ voters, learners }: Membership): boolean {
+/** Whether there is a voter, and no member is listed twice. A snapshot from a damaged peer may violate this. */
+export function isValidMembership({ voters, learners }: Membership): boolean {
   return voters.length > 0 && new Set([...voters, ...learners]).size === voters.length + learners.length
 }
 
@@ -53,11 +50,11 @@ export function majorityIndex(values: Index[]): Index {
   return values[values.length - majority(values.length)] as Index
 }
 
-/** How a count of answers stands. */
-export type Tally = 'won' | 'lost' | 'open'
+/** The state of an election. `open` means that it is not decided yet. */
+export type VoteResult = 'won' | 'lost' | 'open'
 
-/** Counts answers of voters; those of others count for nothing. */
-export function tally(membership: Membership, votes: ReadonlyMap<MemberId, boolean>): Tally {
+/** Counts the votes. Replies from non-voters are ignored. */
+export function tallyVotes(membership: Membership, votes: ReadonlyMap<MemberId, boolean>): VoteResult {
   let granted = 0
   let refused = 0
   for (const voter of membership.voters) {
@@ -71,8 +68,8 @@ export function tally(membership: Membership, votes: ReadonlyMap<MemberId, boole
 }
 
 /**
- * The membership after `change`. Returns the same object when it changes nothing: adding a member that is there (a voter
- * is not made a learner), demoting or removing one that is not, or the last voter. Every replica decides that alike.
+ * Returns the membership after `change`, or the same object if nothing changes. That is the case when adding an existing member (a voter
+ * never becomes a learner that way), and when demoting or removing a non-member or the last voter. Every replica gets the same result.
  */
 export function applyChange(membership: Membership, change: MembershipChange): Membership {
   const { id } = change
@@ -82,17 +79,17 @@ export function applyChange(membership: Membership, change: MembershipChange): M
       return makeMembership(membership.voters, [...membership.learners, id])
     case 'addVoter':
       if (isVoter(membership, id)) return membership
-      return makeMembership([...membership.voters, id], without(membership.learners, id))
+      return makeMembership([...membership.voters, id], withoutId(membership.learners, id))
     case 'demote':
       if (membership.voters.length === 1 || !isVoter(membership, id)) return membership
-      return makeMembership(without(membership.voters, id), [...membership.learners, id])
+      return makeMembership(withoutId(membership.voters, id), [...membership.learners, id])
     case 'remove':
       if (!isMember(membership, id)) return membership
       if (membership.voters.length === 1 && isVoter(membership, id)) return membership
-      return makeMembership(without(membership.voters, id), without(membership.learners, id))
+      return makeMembership(withoutId(membership.voters, id), withoutId(membership.learners, id))
   }
 }
 
-function without(ids: readonly MemberId[], id: MemberId): readonly MemberId[] {
+function withoutId(ids: readonly MemberId[], id: MemberId): readonly MemberId[] {
   return ids.filter((other) => other !== id)
 }

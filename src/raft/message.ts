@@ -1,48 +1,47 @@
 /**
- * Every message between members: who sends it, what it promises.
+ * The types of all Raft messages between members.
  *
- * Owns: the shapes. A *promise* rests on something that must be on disk first; `ready.ts` keeps promises apart from
- * messages that may leave at once. A new message needs a variant here, a check in `peer/codec.ts` and a line in
- * `describe.ts`.
+ * Some messages may be sent only after the state that they report is synced to disk. `ready.ts` keeps them apart from those that may be
+ * sent immediately. A new message needs a variant here, a check in `peer/codec.ts` and a line in `describe.ts`.
  */
 import type { Entry, Index, MemberId, Proposal, SnapshotMeta, Term } from './types.ts'
 
 interface Header {
   readonly from: MemberId
   readonly to: MemberId
-  /** The sender's term; for `preVote` the term that the sender would stand in. */
+  /** The sender's term. For `preVote`, the term in which the sender would campaign. */
   readonly term: Term
 }
 
-/** Would you vote for me? Changes nothing anywhere. Promises nothing. */
+/** Checks whether the receiver would vote for the sender. It changes no state, and needs no sync. */
 export interface PreVote extends Header {
   readonly kind: 'preVote'
   readonly lastIndex: Index
   readonly lastTerm: Term
 }
 
-/** Promises nothing. `term` is the asked term when granted, the sender's own when refused. */
+/** Needs no sync. `term` is the requested term if granted, and the sender's own term if rejected. */
 export interface PreVoteReply extends Header {
   readonly kind: 'preVoteReply'
   readonly granted: boolean
 }
 
-/** Asks for a vote in `term`. A promise: the sender's own vote must be on disk. */
+/** Requests a vote in `term`. Sent only after the sender's own vote is on disk. */
 export interface Vote extends Header {
   readonly kind: 'vote'
   readonly lastIndex: Index
   readonly lastTerm: Term
-  /** The present leader asked the sender to stand: a voter does not hold its lease against it (thesis, 3.10). */
+  /** The election is part of a leadership transfer, so voters ignore the current leader's lease (thesis, 3.10). */
   readonly transfer: boolean
 }
 
-/** A promise: the vote must be on disk. */
+/** Sent only after the vote is on disk. */
 export interface VoteReply extends Header {
   readonly kind: 'voteReply'
   readonly granted: boolean
 }
 
-/** The leader's entries after `prevIndex`; without entries it probes, or tells a new commit index. Promises nothing. */
+/** The leader's entries after `prevIndex`. Without entries it is a probe, or carries a new commit index. Needs no sync. */
 export interface Append extends Header {
   readonly kind: 'append'
   readonly prevIndex: Index
@@ -51,23 +50,23 @@ export interface Append extends Header {
   readonly commitIndex: Index
 }
 
-/** A promise: all entries up to `matchIndex` are on disk at the sender. */
+/** Sent only after all entries up to `matchIndex` are on the sender's disk. */
 export interface AppendReply extends Header {
   readonly kind: 'appendReply'
   readonly rejected: boolean
   /**
-   * Accepted: the log is known to match the leader's up to here. Rejected: the `prevIndex` that was refused. Rejected at 0, where all
-   * logs match: a claim (`contradiction.ts`). The sender holds committed entries up to `hintIndex` that the receiver seems to lack. Members
-   * that know no claims take it for an old answer.
+   * If accepted, the last index known to match the leader's log. If rejected, the `prevIndex` that did not match. A rejection at 0, where
+   * all logs match, is a commit notice (`log-conflict.ts`): the sender holds committed entries up to `hintIndex` that the receiver seems to
+   * lack. Releases without commit notices treat it as a stale reply.
    */
   readonly matchIndex: Index
-  /** Rejected: where the sender's log may agree at the latest; a hint for the next probe. Else 0. */
+  /** If rejected, the last index at which the logs may match, as a hint for the next probe. Otherwise 0. */
   readonly hintIndex: Index
   /** Term of the entry at `hintIndex`. Else 0. */
   readonly hintTerm: Term
 }
 
-/** The leader is alive. Sent every heartbeat interval and for reads. Promises nothing. */
+/** Shows that the leader is alive. Sent every heartbeat interval, and to confirm reads. Needs no sync. */
 export interface Heartbeat extends Header {
   readonly kind: 'heartbeat'
   /** Never beyond what this follower is known to match. */
@@ -78,42 +77,42 @@ export interface Heartbeat extends Header {
   readonly stampMs: number
 }
 
-/** Answers at once: it says only that the sender still follows in this term. Promises nothing. */
+/** Confirms only that the sender still follows the leader in this term, so it needs no sync. */
 export interface HeartbeatReply extends Header {
   readonly kind: 'heartbeatReply'
   readonly readRound: number
 }
 
 /**
- * Offers a snapshot. The rows travel on a stream of their own (`peer/snapshot-send.ts`); the receiving core is
- * handed this message only once they are staged beside the live ones. Promises nothing.
+ * Offers a snapshot. The rows are sent on a separate stream (`peer/snapshot-send.ts`), and the receiving core gets this message only once
+ * they are staged beside the live state. Needs no sync.
  */
 export interface InstallSnapshot extends Header {
   readonly kind: 'installSnapshot'
   readonly snapshot: SnapshotMeta
 }
 
-/** Proposals of a follower's clients, for the leader to append. Promises nothing. */
+/** Proposals that a follower forwards for the leader to append. Needs no sync. */
 export interface Propose extends Header {
   readonly kind: 'propose'
   readonly proposals: readonly Proposal[]
 }
 
-/** A follower asks from which index on a read is linearizable. Promises nothing. */
+/** A follower requests the index that it must apply before a read is linearizable. Needs no sync. */
 export interface ReadIndex extends Header {
   readonly kind: 'readIndex'
-  /** The asker's number for all reads that wait with this question. */
+  /** The sender's id for the batch of reads that wait for this request. */
   readonly round: number
 }
 
-/** Leadership was proved after the question came: reads of `round` may be served from `index` on. */
+/** The leader confirmed its leadership after the request arrived. The reads of `round` may be served once `index` is applied. */
 export interface ReadIndexReply extends Header {
   readonly kind: 'readIndexReply'
   readonly round: number
   readonly index: Index
 }
 
-/** The leader hands over: stand for election now, without pre-vote (thesis, 3.10). */
+/** Transfers leadership: the receiver starts an election immediately, without a pre-vote (thesis, 3.10). */
 export interface TimeoutNow extends Header {
   readonly kind: 'timeoutNow'
 }

@@ -1,69 +1,67 @@
 /**
- * One follower as its leader sees it: what it has, what to send next, how much is on its way.
- *
- * Owns: the three states (probe, replicate, snapshot) and the window of appends in flight. Leaves to others: making and
- * sending the messages (`replication.ts`), reading the answers (`leader.ts`).
+ * The leader's replication state for one follower: its match and next index, its state (probe, replicate or snapshot) and the window of
+ * appends in flight.
  */
 import assert from 'node:assert'
 import type { Index, MemberId } from './types.ts'
 
 /**
- * - `probe`: where the logs agree is not known; one append at a time, repeated after a heartbeat.
- * - `replicate`: it is known; appends go out ahead of the answers, as far as the window reaches.
- * - `snapshot`: a snapshot was offered; no appends until the follower has it or the transfer failed.
+ * - `probe`: the match point is unknown. One append is sent at a time, and repeated after a heartbeat.
+ * - `replicate`: the match point is known. Appends are pipelined until the window is full.
+ * - `snapshot`: a snapshot was offered. No appends are sent until the follower has it or the transfer fails.
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot'
 
 /** Bounds of the window of appends in flight. The last append may overshoot `bytesMax`. */
-export interface Window {
+export interface InflightLimits {
   readonly countMax: number
   readonly bytesMax: number
 }
 
-/** So many probes, a heartbeat apart, have to be refused before a voter is given up. */
-const LOSSES_MIN = 4
+/** Probes, one heartbeat apart, that a voter must reject before its data count as lost. */
+const LOSS_CONFIRMATIONS_MIN = 4
 
 /** Invariants: matchIndex < nextIndex; the window is empty unless the state is `replicate`. */
 export class Progress {
   readonly id: MemberId
   state: ProgressState = 'probe'
-  /** Up to here the follower's disk holds our log (Raft paper, figure 2). 0 until it has answered. Never decreases but by `forget`. */
+  /** The last entry known to be on the follower's disk (Raft paper, figure 2). 0 until it replies. Only `resetMatch` lowers it. */
   matchIndex: Index = 0
   /** The first entry that the next append carries. */
   nextIndex: Index
   /** The commit index that the follower will know once all appends sent so far have arrived. */
   sentCommitIndex: Index = 0
   /**
-   * It is to be told of the commit index in this turn even if there are no entries to send. Otherwise the news waits for the next
-   * entries, a tick or `tellCommit`, which spares two messages for every write of a client that waits for each.
+   * Send the commit index in this batch even if there are no entries. Otherwise it waits for the next entries, a tick or `broadcastCommit`,
+   * which saves two messages per write for a client that writes sequentially.
    */
   commitDue = false
-  /** No heartbeat was answered since the last interval began. */
+  /** No heartbeat reply has arrived in this heartbeat interval, so the next one may trigger a repeated probe. */
   mayRepeat = true
-  /** Probe: an append is out, and nothing more goes until it is answered or a heartbeat is. */
+  /** In the probe state: an append is outstanding, and no other is sent until an append reply or a heartbeat reply arrives. */
   probeSent = false
-  /** An append is due even if it carries nothing: some append may have been lost on the way. */
+  /** Send an append even if it is empty, because an earlier one may have been lost. */
   appendDue = false
-  /** Snapshot: the index of the one that was offered. Else 0. */
+  /** In the snapshot state, the index of the offered snapshot. Otherwise 0. */
   snapshotIndex: Index = 0
   /** The highest read round that it has confirmed. */
   readRound = 0
-  readonly #window: Window
+  readonly #window: InflightLimits
   readonly #silentTicksMax: number
-  /** Ticks since it last answered anything. */
+  /** Ticks since the follower's last reply. */
   #silentTicks = Number.POSITIVE_INFINITY
   /** A ring: index of the last entry, and bytes, of each append in flight. */
   readonly #indexes: Float64Array
   readonly #sizes: Float64Array
-  /** Probes in a row whose refusal told of a loss. */
-  #losses = 0
-  #isProbeOpen = false
+  /** Consecutive probe rejections that indicated data loss. */
+  #lossRejections = 0
+  #isProbeOutstanding = false
   #start = 0
   #count = 0
   #bytes = 0
 
-  /** @param silentTicksMax after so many ticks without an answer it counts as silent: the election timeout. */
-  constructor(id: MemberId, nextIndex: Index, window: Window, silentTicksMax: number) {
+  /** @param silentTicksMax Ticks without a reply after which the follower counts as inactive: the election timeout. */
+  constructor(id: MemberId, nextIndex: Index, window: InflightLimits, silentTicksMax: number) {
     this.id = id
     this.nextIndex = nextIndex
     this.#window = window
@@ -72,7 +70,7 @@ export class Progress {
     this.#sizes = new Float64Array(window.countMax)
   }
 
-  /** Whether it answered anything within the last election timeout. */
+  /** Whether the follower replied within the last election timeout. */
   get recentActive(): boolean {
     return this.#silentTicks <= this.#silentTicksMax
   }
@@ -92,28 +90,27 @@ export class Progress {
     return this.#count >= this.#window.countMax || this.#bytes >= this.#window.bytesMax
   }
 
-  /** Whether no append may go now. */
+  /** Whether sending appends is paused. */
   get isPaused(): boolean {
     if (this.state === 'probe') return this.probeSent
     return this.state === 'snapshot' || this.isFull
   }
 
-  /** Time passed. */
-  wait(ticks: number): void {
+  addSilentTicks(ticks: number): void {
     this.#silentTicks += ticks
   }
 
-  /** It answered something. */
-  answered(): void {
+  /** Records that the follower replied. */
+  markActive(): void {
     this.#silentTicks = 0
   }
 
-  /** Its process is gone: it is silent until it answers again. */
-  left(): void {
+  /** Treats the follower as inactive until it replies again. */
+  markInactive(): void {
     this.#silentTicks = Number.POSITIVE_INFINITY
   }
 
-  /** Goes back to finding out where the logs agree; after a snapshot that was delivered, right behind it. */
+  /** Returns to probing for the match point. After a delivered snapshot, probing starts right after its index. */
   becomeProbe(): void {
     this.nextIndex = Math.max(this.matchIndex, this.snapshotIndex) + 1
     this.#become('probe')
@@ -130,7 +127,7 @@ export class Progress {
     this.snapshotIndex = index
   }
 
-  /** The snapshot that was offered did not arrive. The next try waits for a sign of life. */
+  /** The offered snapshot did not arrive. The next attempt waits for a reply from the follower. */
   snapshotFailed(): void {
     assert(this.state === 'snapshot')
     this.snapshotIndex = 0
@@ -145,7 +142,7 @@ export class Progress {
     this.commitDue = false
     if (this.state === 'probe') {
       this.probeSent = true
-      this.#isProbeOpen = true
+      this.#isProbeOutstanding = true
     } else if (bytes > 0) {
       const slot = (this.#start + this.#count) % this.#indexes.length
       this.#indexes[slot] = lastIndex
@@ -157,9 +154,9 @@ export class Progress {
     this.sentCommitIndex = Math.max(this.sentCommitIndex, Math.min(commitIndex, lastIndex))
   }
 
-  /** It has our log up to `index` on disk. Returns whether that is news. */
+  /** Records that the follower has our log up to `index` on disk. Returns whether `matchIndex` advanced. */
   acknowledge(index: Index): boolean {
-    if (index >= this.matchIndex) this.#losses = 0
+    if (index >= this.matchIndex) this.#lossRejections = 0
     while (this.#count > 0 && (this.#indexes[this.#start] as number) <= index) this.#freeFirst()
     if (index >= this.nextIndex) this.nextIndex = index + 1
     if (index <= this.matchIndex) return false
@@ -168,8 +165,8 @@ export class Progress {
   }
 
   /**
-   * It refused an append after `rejectedIndex`, and the logs cannot agree beyond `agreeIndex`. Probes there next.
-   * Returns false when the refusal is an old one.
+   * Handles the rejection of an append after `rejectedIndex`. The next probe goes to `agreeIndex`, beyond which the logs cannot match.
+   * Returns false if the rejection is stale.
    */
   backOff(rejectedIndex: Index, agreeIndex: Index): boolean {
     const stale = this.state === 'probe' ? rejectedIndex !== this.nextIndex - 1 : rejectedIndex <= this.matchIndex
@@ -180,30 +177,30 @@ export class Progress {
     return true
   }
 
-  /** Whether the refusal of an append after `rejectedIndex` says that the follower's disk lost what it had acknowledged. */
-  hasLost(rejectedIndex: Index): boolean {
+  /** Whether rejecting an append after `rejectedIndex` means that the follower's disk lost entries that it had acknowledged. */
+  indicatesDataLoss(rejectedIndex: Index): boolean {
     return this.state === 'probe' && rejectedIndex === this.matchIndex && this.nextIndex === this.matchIndex + 1
   }
 
-  /** Counts such a refusal. Returns whether the loss is certain: a single refusal may be an old one that was delayed. */
-  confirmLoss(): boolean {
-    if (this.#isProbeOpen) this.#losses += 1
-    this.#isProbeOpen = false
-    return this.#losses >= LOSSES_MIN
+  /** Counts a rejection that indicates data loss. Returns whether the loss is certain, since a single rejection may be a delayed one. */
+  confirmDataLoss(): boolean {
+    if (this.#isProbeOutstanding) this.#lossRejections += 1
+    this.#isProbeOutstanding = false
+    return this.#lossRejections >= LOSS_CONFIRMATIONS_MIN
   }
 
-  /** What it acknowledged counts no more. The refusal that told of the loss says where to begin anew. */
-  forget(): void {
+  /** Discards the follower's acknowledgements. The rejection that revealed the loss determines where replication restarts. */
+  resetMatch(): void {
     this.matchIndex = 0
   }
 
   /**
-   * It answered a heartbeat. Once for each heartbeat interval a probe may be repeated, one place in a full window is free
-   * again, and when it still lacks entries up to `lastIndex` an append is due, whose refusal tells of anything that was lost. Not for
-   * each of the many rounds that reads may cost in between.
+   * Handles a heartbeat reply. It allows a repeated probe, frees one slot of a full window, and schedules an append if the follower lacks
+   * entries up to `lastIndex`. A rejection of that append reveals lost messages. This happens once per heartbeat interval, not for each of
+   * the extra heartbeats that confirm reads.
    */
-  heard(lastIndex: Index): void {
-    this.answered()
+  onHeartbeatReply(lastIndex: Index): void {
+    this.markActive()
     if (!this.mayRepeat) return
     this.mayRepeat = false
     this.probeSent = false

@@ -1,54 +1,52 @@
 /**
- * The core's surface.
- *
- * Owns: what callers see, and the taking of a batch. Leaves to others: every decision that depends on a role. Synchronous
- * and deterministic: see DESIGN.md.
+ * The public interface of the Raft core. It is synchronous and deterministic (see DESIGN.md), and delegates role-specific rules to the
+ * other files.
  */
 
 import assert from 'node:assert'
 import type { RaftConfig } from './config.ts'
 import { checkRaftConfig } from './config.ts'
-import { handOn, sendDue } from './dispatch.ts'
-import { allowForDisks, campaign, countOwnVote, retryTimeoutNow } from './election.ts'
-import { addForwards, loseLeader, tickFollower, waitAsFollower } from './follower.ts'
-import type { ProposeAnswer } from './leader.ts'
+import { dispatchMessage, sendPending } from './dispatch.ts'
+import { campaign, countOwnVote, extendElectionTimeout, retryTimeoutNow } from './election.ts'
+import { advanceFollowerTimers, onLeaderGone, queueForwardedProposals, tickFollower } from './follower.ts'
+import type { ProposeResult } from './leader.ts'
 import {
-  abdicate,
-  acknowledgeOwn,
+  acknowledgeOwnWrite,
+  advanceLeaderTimers,
   appendProposals,
   beginTransfer,
+  broadcastCommit,
   changeMembership,
-  heldIndex,
-  loseFollower,
+  onFollowerGone,
   onSnapshotReport,
   probeFollower,
+  retainAfterIndex,
   stepDown,
-  tellCommit,
   tickLeader,
-  waitAsLeader,
+  transferAndStepDown,
 } from './leader.ts'
 import { isMember } from './membership.ts'
 import type { Message } from './message.ts'
 import { addRead } from './reads.ts'
-import type { Ahead, Ready } from './ready.ts'
-import type { Contradiction, RaftState, Restored } from './state.ts'
-import { changedHardState, changedRoleView, checkInvariants, createState, metaAt, stampNow } from './state.ts'
+import type { EarlyReady, Ready } from './ready.ts'
+import type { LogConflict, PersistedRaftState, RaftState } from './state.ts'
+import { changedHardState, changedRoleView, checkInvariants, createState, snapshotMetaAt, stampNow } from './state.ts'
 import type { RaftStatus } from './status.ts'
 import { statusOf } from './status.ts'
 import { admitEarlierTerm, admitLaterTerm } from './terms.ts'
 import type { Entry, Index, MemberId, Membership, MembershipChange, Proposal, SnapshotMeta, Term } from './types.ts'
 
-export type { ProposeAnswer } from './leader.ts'
-export type { Contradiction, Restored } from './state.ts'
+export type { ProposeResult } from './leader.ts'
+export type { LogConflict, PersistedRaftState } from './state.ts'
 export type { FollowerStatus, RaftStatus } from './status.ts'
 
 const NO_ENTRIES: readonly Entry[] = []
 
 /**
- * One member's part in deciding what the log is.
+ * One member's Raft state machine.
  *
- * One batch at a time: between `ready()` and `written()` inputs may come in, but `ready()` may not be called again.
- * `ahead()` may be called meanwhile.
+ * Only one batch is outstanding at a time. Between `ready()` and `written()`, inputs and `earlyReady()` are allowed, but not another
+ * `ready()`.
  */
 export class Raft {
   readonly #state: RaftState
@@ -56,8 +54,8 @@ export class Raft {
   /** The last batch holds a snapshot. */
   #isInstalling = false
 
-  /** Starts as a follower from what the disk holds. Fails when that contradicts itself. */
-  constructor(config: RaftConfig, restored: Restored) {
+  /** Starts as a follower from the persisted state. Throws if that state is inconsistent. */
+  constructor(config: RaftConfig, restored: PersistedRaftState) {
     checkRaftConfig(config)
     this.#state = createState(config, restored)
     checkInvariants(this.#state)
@@ -68,12 +66,11 @@ export class Raft {
     return stampNow(this.#state)
   }
 
-  /** The present term. */
   get term(): Term {
     return this.#state.term
   }
 
-  /** Up to here the log is committed, as far as this member knows. */
+  /** The highest index that this member knows to be committed. */
   get commitIndex(): Index {
     return this.#state.log.commitIndex
   }
@@ -82,9 +79,9 @@ export class Raft {
     return this.#state.log.lastIndex
   }
 
-  /** Leader: what comes after this index some follower that is being heard will still ask for. Else infinite. */
-  get heldIndex(): Index {
-    return heldIndex(this.#state)
+  /** On a leader, the index after which an active follower still needs entries. Otherwise Infinity. */
+  get retainAfterIndex(): Index {
+    return retainAfterIndex(this.#state)
   }
 
   /** Leader: a voter whose disk has lost what it had acknowledged; undefined where none is known. */
@@ -92,32 +89,32 @@ export class Raft {
     return this.#state.lostVoter
   }
 
-  /** A member that contradicts this one about what is committed; undefined where none is known, or it is no member any more. */
-  get contradiction(): Contradiction | undefined {
-    const { contradiction, membership } = this.#state
-    return contradiction !== undefined && isMember(membership, contradiction.member) ? contradiction : undefined
+  /** The known conflict with another member about committed entries. Undefined if there is none, or that member was removed. */
+  get logConflict(): LogConflict | undefined {
+    const { logConflict, membership } = this.#state
+    return logConflict !== undefined && isMember(membership, logConflict.member) ? logConflict : undefined
   }
 
-  /** Whether a follower still has to hear of the commit index. It will at the next tick, or when `tellCommit` is called before. */
-  get owesCommit(): boolean {
-    return this.#state.owesCommit
+  /** Whether a follower has not been sent the commit index yet. It is sent at the next tick, or earlier after `broadcastCommit`. */
+  get hasUnsentCommit(): boolean {
+    return this.#state.hasUnsentCommit
   }
 
-  /** Has the followers told of the commit index in the next batch. */
-  tellCommit(): void {
-    tellCommit(this.#state)
+  /** Makes the next batch send the commit index to the followers. */
+  broadcastCommit(): void {
+    broadcastCommit(this.#state)
   }
 
   /**
-   * Time that passed while this member could not read its messages. It counts, and nothing is decided on it before the next `tick`:
-   * give the messages that came meanwhile to `step` first, for nobody is silent who merely was not listened to.
+   * Advances the timers for a period in which this member could not read its messages. Timeouts fire only at the next `tick`. Pass the
+   * queued messages to `step` before that, so that their senders do not count as silent.
    */
   wait(ticks: number): void {
-    if (this.#state.role === 'leader') waitAsLeader(this.#state, ticks)
-    else waitAsFollower(this.#state, ticks)
+    if (this.#state.role === 'leader') advanceLeaderTimers(this.#state, ticks)
+    else advanceFollowerTimers(this.#state, ticks)
   }
 
-  /** One unit of logical time. Decides who was silent for too long. */
+  /** Advances logical time by one unit, and acts on timeouts. */
   tick(): void {
     const state = this.#state
     if (state.role === 'leader') {
@@ -130,9 +127,9 @@ export class Raft {
   }
 
   /**
-   * Monotonic milliseconds, 0 or more, since the last call. Only a leader's clock moves by it.
+   * Advances a leader's replicated clock by the monotonic milliseconds (0 or more) since the last call. Does nothing in other roles.
    *
-   * @param aheadMsMax How far it may get ahead of an entry that waits for its commit. Nobody can renew a key in that time.
+   * @param aheadMsMax How far the clock may get ahead of an uncommitted entry. No client can renew a key while commits are stalled.
    */
   advanceClock(elapsedMs: number, aheadMsMax = Number.POSITIVE_INFINITY): void {
     assert(Number.isFinite(elapsedMs) && elapsedMs >= 0, 'monotonic time never goes back')
@@ -142,64 +139,66 @@ export class Raft {
     this.#state.clockMs += Math.max(0, Math.min(elapsedMs, leftMs))
   }
 
-  /** A message from a peer, decoded and checked. One for somebody else is ignored. */
+  /** Handles a decoded and validated message from a peer. A message addressed to another member is ignored. */
   step(message: Message): void {
     const state = this.#state
     if (message.to !== state.id || message.from === state.id) return
     if (message.term > state.term && !admitLaterTerm(state, message)) return
     if (message.term < state.term && !admitEarlierTerm(state, message)) return
-    handOn(state, message)
+    dispatchMessage(state, message)
     checkInvariants(state)
   }
 
   /**
-   * Asks for proposals to be appended, all or none. On a follower `accepted` means that they are sent to the leader, which
-   * drops what it cannot take: then the waiter hears nothing.
+   * Proposes a batch, which is accepted or rejected as a whole. On a follower, `accepted` only means that it is forwarded. The leader
+   * silently drops proposals that it cannot accept.
    */
-  propose(proposals: readonly Proposal[]): ProposeAnswer {
+  propose(proposals: readonly Proposal[]): ProposeResult {
     const state = this.#state
     if (state.role === 'leader') return appendProposals(state, proposals)
     if (state.leader === undefined) return 'noLeader'
-    return addForwards(state, proposals) ? 'accepted' : 'overloaded'
+    return queueForwardedProposals(state, proposals) ? 'accepted' : 'overloaded'
   }
 
-  /** Asks for a linearizable read; `context` comes back in `Ready.reads` or `Ready.readsDropped`. */
+  /** Requests a linearizable read. `context` is returned in `Ready.reads` or `Ready.readsDropped`. */
   read(context: number): void {
     addRead(this.#state, context)
   }
 
-  /** Stands now, with a pre-vote. Does nothing on a leader or where this member may not stand. */
+  /** Starts an election now, with a pre-vote. Does nothing on a leader, or if this member may not campaign. */
   campaign(): void {
     campaign(this.#state)
     checkInvariants(this.#state)
   }
 
   /**
-   * Hands leadership to `to`; until it leads, or for an election timeout, proposals are refused as `noLeader`. Returns false
-   * when this member does not lead, or `to` is itself or no voter.
+   * Transfers leadership to `to`. Proposals are rejected as `noLeader` until it leads, or for an election timeout. Returns false if this
+   * member is not the leader, or if `to` is this member or not a voter.
    */
   transferLeadership(to: MemberId): boolean {
     return this.#state.role === 'leader' && beginTransfer(this.#state, to)
   }
 
-  /** The leader found that it was away for too long. Does nothing on others. */
+  /** Makes a leader step down, for example after it was stalled for too long. Does nothing in other roles. */
   stepDown(): void {
     if (this.#state.role === 'leader') stepDown(this.#state)
     checkInvariants(this.#state)
   }
 
-  /** A leader whose disk holds it up makes way for another voter. Returns the messages for that, which may leave at once. */
-  abdicate(): readonly Message[] {
-    abdicate(this.#state)
+  /** Makes a leader with a slow disk yield to another voter. Returns the messages for the transfer, which may be sent immediately. */
+  transferAndStepDown(): readonly Message[] {
+    transferAndStepDown(this.#state)
     return this.#state.messages.splice(0)
   }
 
-  /** Saving a vote took so many ticks: the election gets more time. */
-  allowForDisks(ticks: number): void {
-    allowForDisks(this.#state, ticks)
+  /** Gives the current election more time, because saving a vote took `ticks`. */
+  extendElectionTimeout(ticks: number): void {
+    extendElectionTimeout(this.#state, ticks)
   }
 
-  /** A connection to a member was opened. A leader sends heartbeats now, because one that starts serves nobody before it hears them. */
+  /**
+   * Reports a new connection to a member. A leader sends heartbeats now, because a starting member serves no clients until it receives one.
+   */
   reportConnected(): void {
     if (this.#state.role === 'leader') this.#state.heartbeatDue = true
   }
@@ -207,8 +206,8 @@ export class Raft {
   /** The member's process is gone: its connection closed, and a redial was refused. */
   reportGone(id: MemberId): void {
     const state = this.#state
-    if (state.role === 'leader') loseFollower(state, id)
-    else if (state.leader === id) loseLeader(state)
+    if (state.role === 'leader') onFollowerGone(state, id)
+    else if (state.leader === id) onLeaderGone(state)
     checkInvariants(state)
   }
 
@@ -223,8 +222,8 @@ export class Raft {
   }
 
   /**
-   * To be called, in every replica, for each membership entry when it is applied. Returns the membership from now on: the
-   * same object when the change changes nothing.
+   * Every replica must call this for each membership entry that it applies. Returns the new membership, or the same object if nothing
+   * changed.
    */
   applyMembership(change: MembershipChange): Membership {
     const state = this.#state
@@ -233,51 +232,51 @@ export class Raft {
     return state.membership
   }
 
-  /** What a snapshot brought says that this member was demoted. */
-  leave(): void {
+  /** Call this when the state in an installed snapshot shows that this member was demoted. */
+  markDemoted(): void {
     this.#state.isLeaving = true
   }
 
-  /** Forgets entries up to `index`, which was applied; no effect when they are forgotten already. Returns where the log starts now. */
+  /** Discards entries up to `index`, which must be applied. Does nothing if they are already compacted. Returns the new start of the log. */
   compact(index: Index): SnapshotMeta {
     this.#state.log.compact(index)
-    return metaAt(this.#state, this.#state.log.compactIndex)
+    return snapshotMetaAt(this.#state, this.#state.log.compactIndex)
   }
 
-  /** The batch of this turn, or undefined when there is nothing to do. */
+  /** Returns the next batch of work, or undefined if there is nothing to do. */
   ready(): Ready | undefined {
     assert(!this.#writing, 'the batch before must be written first')
     const state = this.#state
-    sendDue(state)
+    sendPending(state)
     const hardState = changedHardState(state)
     const roleView = changedRoleView(state)
-    const { log, messages, promises, readsReady, readsDropped, snapshot } = state
+    const { log, messages, messagesAfterSync, readsReady, readsDropped, snapshot } = state
     if (
       hardState === undefined &&
       roleView === undefined &&
       snapshot === undefined &&
       !log.hasUnwritten() &&
       !log.hasCommitted() &&
-      messages.length + promises.length + readsReady.length + readsDropped.length === 0
+      messages.length + messagesAfterSync.length + readsReady.length + readsDropped.length === 0
     ) {
       return undefined
     }
-    const before = state.handedHardState
+    const before = state.prevHardState
     const entries = log.takeUnwritten()
     const mustSync =
       entries.length > 0 ||
       snapshot !== undefined ||
       (hardState !== undefined && (hardState.term !== before.term || hardState.vote !== before.vote))
-    // The rows of a snapshot become the state first; what comes after it is applied in the next turn.
+    // A snapshot is installed first. The entries after it are applied in the next batch.
     const { appliedBytesMax, appliedCountMax } = state.config
     const committed = snapshot === undefined ? log.takeCommitted(appliedBytesMax, appliedCountMax) : NO_ENTRIES
     state.messages = []
-    state.promises = []
+    state.messagesAfterSync = []
     state.readsReady = []
     state.readsDropped = []
     state.snapshot = undefined
-    if (hardState !== undefined) state.handedHardState = hardState
-    if (roleView !== undefined) state.handedRoleView = roleView
+    if (hardState !== undefined) state.prevHardState = hardState
+    if (roleView !== undefined) state.prevRoleView = roleView
     this.#writing = true
     this.#isInstalling = snapshot !== undefined
     return {
@@ -285,7 +284,7 @@ export class Raft {
       entries,
       snapshot,
       messages,
-      promises,
+      messagesAfterSync,
       committed,
       reads: readsReady,
       readsDropped,
@@ -294,37 +293,37 @@ export class Raft {
     }
   }
 
-  /** Whether `ahead` would hand out something: the caller knows who leads, and that is not changing. */
-  get mayGoAhead(): boolean {
+  /** Whether `earlyReady` returns a value: the caller knows the current leader, and leadership is not changing. */
+  get hasEarlyReady(): boolean {
     const state = this.#state
     return state.leader !== undefined && changedRoleView(state) === undefined && state.transferTarget === undefined
   }
 
   /**
-   * What may be sent and applied while the last batch is still being written (thesis, 10.2.1). New entries and the commit index go to the
-   * disk with the next batch.
+   * Returns the work that may be sent and applied while the last batch is still being written (thesis, 10.2.1). New entries and the commit
+   * index go to the disk with the next batch.
    */
-  ahead(): Ahead | undefined {
-    if (!this.mayGoAhead) return undefined
+  earlyReady(): EarlyReady | undefined {
+    if (!this.hasEarlyReady) return undefined
     const state = this.#state
-    sendDue(state)
+    sendPending(state)
     const { log, config } = state
-    const waitsForTurn = this.#isInstalling || log.hasUnappliedMembership()
+    const waitsForNextBatch = this.#isInstalling || log.hasUnappliedMembership()
     return {
       messages: state.messages.splice(0),
-      committed: waitsForTurn ? NO_ENTRIES : log.takeCommitted(config.appliedBytesMax, config.appliedCountMax),
+      committed: waitsForNextBatch ? NO_ENTRIES : log.takeCommitted(config.appliedBytesMax, config.appliedCountMax),
       reads: state.readsReady.splice(0),
       readsDropped: state.readsDropped.splice(0),
     }
   }
 
-  /** The last batch is on disk. Its promises may leave. */
+  /** Reports that the last batch is on disk. Its `messagesAfterSync` may now be sent. */
   written(): void {
     assert(this.#writing, 'only a batch that was handed out can be written')
     this.#writing = false
     const state = this.#state
     state.log.markWritten()
-    if (state.role === 'leader') acknowledgeOwn(state)
+    if (state.role === 'leader') acknowledgeOwnWrite(state)
     else countOwnVote(state)
     checkInvariants(state)
   }

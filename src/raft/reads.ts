@@ -1,9 +1,9 @@
 /**
- * Linearizable reads without a log entry: proving leadership first (thesis, 6.4).
+ * Linearizable reads without a log entry, using ReadIndex (thesis, 6.4).
  *
- * Owns: the rounds. On a leader one exchange of heartbeats answers every read that was waiting when it began; on a
- * follower one question to the leader does. While a round is under way later reads wait for the next. Leaves to others:
- * dropping reads when the leader changes (`roles.ts`), waiting until the index is applied (the replica).
+ * Reads are batched in rounds. On a leader, one exchange of heartbeats confirms every read that was waiting when it began. On a follower,
+ * one request to the leader does. Reads that arrive during a round wait for the next. `roles.ts` drops reads when the leader changes, and
+ * the replica waits until the index is applied.
  */
 import { majorityIndex } from './membership.ts'
 import type { ReadIndex, ReadIndexReply } from './message.ts'
@@ -11,35 +11,35 @@ import type { RaftState } from './state.ts'
 import { hasCommittedInTerm } from './state.ts'
 import type { Index } from './types.ts'
 
-/** Notes a local read. Drops it at once where nobody leads, or when too many wait. */
+/** Queues a local read. Drops it immediately if there is no leader, or too many reads are waiting. */
 export function addRead(state: RaftState, context: number): void {
   const { reads } = state
-  const full = reads.waiting.length + reads.asked.length >= state.config.readsMax
+  const full = reads.waiting.length + reads.inFlight.length >= state.config.readsMax
   if (full || state.leader === undefined) state.readsDropped.push(context)
   else reads.waiting.push(context)
 }
 
 /**
- * Leader, once a turn: begins a round for all that wait, unless one is under way or nothing was committed in the term.
- * Returns whether the voters must be asked.
+ * Leader, once per batch: starts a round for all waiting reads, unless one is in progress or nothing is committed in this term yet. Returns
+ * whether heartbeats must be sent to the voters.
  */
 export function beginRound(state: RaftState): boolean {
   const { reads } = state
-  if (reads.round !== 0 || (reads.waiting.length === 0 && reads.questions.length === 0)) return false
+  if (reads.round !== 0 || (reads.waiting.length === 0 && reads.followerRequests.length === 0)) return false
   if (!hasCommittedInTerm(state)) return false
   reads.lastRound += 1
   reads.round = reads.lastRound
   reads.roundIndex = state.log.commitIndex
-  reads.asked = reads.waiting
-  reads.askedQuestions = reads.questions
+  reads.inFlight = reads.waiting
+  reads.inFlightFollowerRequests = reads.followerRequests
   reads.waiting = []
-  reads.questions = []
-  finishRoundIfProved(state)
+  reads.followerRequests = []
+  finishRoundIfConfirmed(state)
   return reads.round !== 0
 }
 
-/** Leader: a majority may have confirmed the round under way. A lone voter is one. */
-export function finishRoundIfProved(state: RaftState): void {
+/** Leader: finishes the current round if a majority has confirmed it. A single voter is a majority by itself. */
+export function finishRoundIfConfirmed(state: RaftState): void {
   const { reads, matches } = state
   if (reads.round === 0) return
   matches.length = 0
@@ -49,26 +49,26 @@ export function finishRoundIfProved(state: RaftState): void {
   if (majorityIndex(matches) >= reads.round) finishRound(state)
 }
 
-/** Leader: a follower asks. Its later question replaces an earlier one; a repetition of one under way says nothing new. */
+/** Leader: queues a follower's request, replacing its earlier one. A repeat of a request in the current round is ignored. */
 export function onReadIndex(state: RaftState, message: ReadIndex): void {
   const { reads } = state
   const { from, round } = message
   if (!state.progress.has(from)) return
-  if (reads.askedQuestions.some((asked) => asked.from === from && asked.round === round)) return
-  reads.questions = reads.questions.filter((question) => question.from !== from)
-  reads.questions.push({ from, round })
+  if (reads.inFlightFollowerRequests.some((request) => request.from === from && request.round === round)) return
+  reads.followerRequests = reads.followerRequests.filter((request) => request.from !== from)
+  reads.followerRequests.push({ from, round })
 }
 
 /**
- * Follower, once a turn: asks the leader for all reads that wait, unless a question is under way; that one is repeated at
- * every heartbeat interval, for it or its answer may be lost.
+ * Follower, once per batch: sends one request for all waiting reads, unless one is outstanding. An outstanding request is repeated at every
+ * heartbeat interval, because it or its reply may be lost.
  */
-export function askLeader(state: RaftState): void {
+export function requestReadIndex(state: RaftState): void {
   const { reads } = state
   if (reads.round === 0 && reads.waiting.length > 0) {
     reads.lastRound += 1
     reads.round = reads.lastRound
-    reads.asked = reads.waiting
+    reads.inFlight = reads.waiting
     reads.waiting = []
     reads.elapsed = state.config.heartbeatTicks
   }
@@ -77,20 +77,20 @@ export function askLeader(state: RaftState): void {
   state.messages.push({ kind: 'readIndex', from: state.id, to: state.leader, term: state.term, round: reads.round })
 }
 
-/** Follower: time passes. */
-export function waitForReads(state: RaftState, ticks: number): void {
+/** Follower: advances the timer for repeating the outstanding request. */
+export function advanceReadTimer(state: RaftState, ticks: number): void {
   if (state.reads.round !== 0) state.reads.elapsed += ticks
 }
 
-/** Follower: the leader has answered. An answer to another question is an old one. */
+/** Follower: handles the leader's reply. A reply for another round is stale, and is ignored. */
 export function onReadIndexReply(state: RaftState, message: ReadIndexReply): void {
   if (message.round === state.reads.round) releaseReads(state, message.index)
 }
 
 function finishRound(state: RaftState): void {
   const { reads } = state
-  for (const { from, round } of reads.askedQuestions) {
-    // The reads wait there until it has applied that index.
+  for (const { from, round } of reads.inFlightFollowerRequests) {
+    // The follower's reads wait until it has applied this index, so it needs the commit index now.
     const follower = state.progress.get(from)
     if (follower !== undefined) follower.commitDue = true
     state.messages.push({
@@ -102,13 +102,13 @@ function finishRound(state: RaftState): void {
       index: reads.roundIndex,
     })
   }
-  reads.askedQuestions = []
+  reads.inFlightFollowerRequests = []
   releaseReads(state, reads.roundIndex)
 }
 
 function releaseReads(state: RaftState, index: Index): void {
   const { reads } = state
-  for (const context of reads.asked) state.readsReady.push({ context, index })
-  reads.asked = []
+  for (const context of reads.inFlight) state.readsReady.push({ context, index })
+  reads.inFlight = []
   reads.round = 0
 }

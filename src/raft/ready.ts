@@ -1,52 +1,52 @@
 /**
- * The batch a turn hands out, and what the caller owes for each field.
+ * The batch of work that the Raft core returns, and the caller's duty for each field.
  *
- * Owns: the contract between the core and whoever drives it. Order of duties in one turn: send `messages`; install
- * `snapshot` and write `entries`, `hardState` in one atomic batch; when that is on disk call `written()`, which
- * releases `promises`. `committed` may be applied at once: a majority's disks already hold it.
+ * The caller sends `messages`, then installs `snapshot` and writes `entries` and `hardState` atomically. Once that is on disk, it calls
+ * `written()` and sends `messagesAfterSync`. It may apply `committed` immediately, because those entries are already on the disks of a
+ * majority.
  */
 import type { Message } from './message.ts'
 import type { Entry, HardState, Index, MemberId, Role, SnapshotMeta, Term } from './types.ts'
 
-/** A read that may be answered from the tree as soon as this member has applied `index`. */
+/** A read that may be served from the tree as soon as this member has applied `index`. */
 export interface ReadReady {
   /** The number the caller gave to `read`. */
   readonly context: number
   readonly index: Index
 }
 
-/** Who leads, as this member sees it. */
+/** This member's role and term, and the leader that it knows. */
 export interface RoleView {
   readonly role: Role
   readonly term: Term
   readonly leader: MemberId | undefined
 }
 
-/** The part of a batch that does not rest on this member's disk. */
-export type Ahead = Pick<Ready, 'messages' | 'committed' | 'reads' | 'readsDropped'>
+/** The part of a batch that does not depend on this member's disk write. */
+export type EarlyReady = Pick<Ready, 'messages' | 'committed' | 'reads' | 'readsDropped'>
 
 export interface Ready {
-  /** To persist when present: it differs from what was handed out before. */
+  /** To persist. Present only if it changed since the last batch. */
   readonly hardState: HardState | undefined
-  /** To persist. Contiguous; whatever the disk holds at or after the first one's index is void. */
+  /** To persist. They are contiguous, and replace all entries on disk from the first one's index on. */
   readonly entries: readonly Entry[]
   /**
-   * A snapshot that the core has accepted. The staged rows become the state, the log on disk becomes empty up to
-   * `index`, in the same batch as everything else of this turn.
+   * A snapshot that the core has accepted. The staged rows become the state, and the log on disk is emptied up to `index`, in the same
+   * write as the rest of this batch.
    */
   readonly snapshot: SnapshotMeta | undefined
-  /** Messages that promise nothing: to be sent at once, so that others' disks work beside ours. */
+  /** To send immediately, so that other members write to their disks in parallel with us. */
   readonly messages: readonly Message[]
-  /** Messages that rest on what this batch persists: to be sent after `written()`. */
-  readonly promises: readonly Message[]
-  /** To apply, in order. Bounded by `appliedBytesMax` and `appliedCountMax`; more follows in the next turn. */
+  /** To send after `written()`, because they depend on the state that this batch persists. */
+  readonly messagesAfterSync: readonly Message[]
+  /** To apply, in order. Bounded by `appliedBytesMax` and `appliedCountMax`. The rest follows in the next batch. */
   readonly committed: readonly Entry[]
-  /** Reads whose leadership proof arrived. */
+  /** Reads for which leadership was confirmed. */
   readonly reads: readonly ReadReady[]
-  /** Contexts of reads that were dropped (no leader, leadership lost): the caller answers "unknown, ask again". */
+  /** Contexts of reads that were dropped because there is no leader or leadership was lost. The caller has to retry them. */
   readonly readsDropped: readonly number[]
   /** Present when role, term or leader changed since the last batch. */
   readonly roleView: RoleView | undefined
-  /** Whether the disk write must reach the platter before `written()`: entries, term or vote are in it. */
+  /** Whether the write must be synced before `written()`, because it has entries, a term or a vote. */
   readonly mustSync: boolean
 }

@@ -1,38 +1,37 @@
 /**
- * What to send to which follower now: entries, a probe, a heartbeat, a snapshot, a request to stand.
+ * Builds the messages that a leader sends to each follower: appends, probes, heartbeats, snapshot offers and `timeoutNow`.
  *
- * Owns: the shape and the amount of what a leader sends. Runs once a turn, so that everything proposed in a turn shares one
- * append. Leaves to others: what the answers mean (`leader.ts`).
+ * It runs once per batch, so that all proposals of a batch share one append. `leader.ts` handles the replies.
  */
 
 import { entryBytes } from './log.ts'
 import { isVoter } from './membership.ts'
 import type { Progress } from './progress.ts'
 import type { RaftState } from './state.ts'
-import { metaAt, stampNow } from './state.ts'
+import { snapshotMetaAt, stampNow } from './state.ts'
 import type { Entry, Index, MemberId } from './types.ts'
 
 const NO_ENTRIES: readonly Entry[] = []
 
-/** Followers mostly stand at the same place: what was cut for one serves the next. */
-interface Cut {
+/** The last slice read from the log. Most followers are at the same index, so they can share it. */
+interface CachedSlice {
   from: Index
   entries: readonly Entry[]
   bytes: number
 }
 
-/** Sends every follower what it lacks, as far as its window reaches. */
+/** Sends every follower the entries that it lacks, until its in-flight window is full. */
 export function sendAppends(state: RaftState): void {
-  state.owesCommit = false
-  const cut: Cut = { from: 0, entries: NO_ENTRIES, bytes: 0 }
-  const { contradiction } = state
-  // What it holds is committed, and may be the only copy.
-  const spared =
-    contradiction?.kind === 'lacking' && contradiction.term === state.term ? contradiction.member : undefined
-  for (const follower of state.followers) if (follower.id !== spared) replicate(state, follower, cut)
+  state.hasUnsentCommit = false
+  const slice: CachedSlice = { from: 0, entries: NO_ENTRIES, bytes: 0 }
+  const { logConflict } = state
+  // Skip a follower that holds committed entries which this log lacks, because they may be the only copy.
+  const conflictingMember =
+    logConflict?.kind === 'lacking' && logConflict.term === state.term ? logConflict.member : undefined
+  for (const follower of state.followers) if (follower.id !== conflictingMember) replicate(state, follower, slice)
 }
 
-/** Tells everybody that the leader is alive, and asks for confirmation of the read round under way. */
+/** Sends a heartbeat to every follower. It also requests confirmation of the current read round. */
 export function sendHeartbeats(state: RaftState): void {
   state.heartbeatDue = false
   for (const follower of state.followers) {
@@ -41,14 +40,14 @@ export function sendHeartbeats(state: RaftState): void {
   }
 }
 
-/** Asks the voters, whose answers count, to confirm the read round that just began. */
+/** Sends heartbeats to the voters only, to confirm the read round that just began. */
 export function sendReadRound(state: RaftState): void {
   for (const follower of state.followers) {
     if (isVoter(state.membership, follower.id)) sendHeartbeat(state, follower)
   }
 }
 
-/** Asks `to`, which has the whole log, to stand at once. */
+/** Makes `to`, which has the whole log, start an election immediately. */
 export function sendTimeoutNow(state: RaftState, to: MemberId): void {
   state.messages.push({ kind: 'timeoutNow', from: state.id, to, term: state.term })
 }
@@ -66,7 +65,7 @@ function sendHeartbeat(state: RaftState, follower: Progress): void {
   })
 }
 
-function replicate(state: RaftState, follower: Progress, cut: Cut): void {
+function replicate(state: RaftState, follower: Progress, slice: CachedSlice): void {
   const { log } = state
   while (!follower.isPaused) {
     const prevIndex = follower.nextIndex - 1
@@ -79,17 +78,17 @@ function replicate(state: RaftState, follower: Progress, cut: Cut): void {
     const lacksCommit = Math.min(log.commitIndex, prevIndex) > follower.sentCommitIndex
     const isDue = follower.appendDue || follower.state === 'probe' || (lacksCommit && follower.commitDue)
     if (!hasEntries && !isDue) {
-      if (lacksCommit) state.owesCommit = true
+      if (lacksCommit) state.hasUnsentCommit = true
       follower.commitDue = false
       return
     }
-    if (hasEntries && cut.from !== follower.nextIndex) {
-      cut.from = follower.nextIndex
-      cut.entries = log.slice(follower.nextIndex, state.config.appendBytesMax)
-      cut.bytes = 0
-      for (const entry of cut.entries) cut.bytes += entryBytes(entry)
+    if (hasEntries && slice.from !== follower.nextIndex) {
+      slice.from = follower.nextIndex
+      slice.entries = log.slice(follower.nextIndex, state.config.appendBytesMax)
+      slice.bytes = 0
+      for (const entry of slice.entries) slice.bytes += entryBytes(entry)
     }
-    const entries = hasEntries ? cut.entries : NO_ENTRIES
+    const entries = hasEntries ? slice.entries : NO_ENTRIES
     state.messages.push({
       kind: 'append',
       from: state.id,
@@ -100,14 +99,14 @@ function replicate(state: RaftState, follower: Progress, cut: Cut): void {
       entries,
       commitIndex: log.commitIndex,
     })
-    follower.sent(prevIndex + entries.length, hasEntries ? cut.bytes : 0, log.commitIndex)
+    follower.sent(prevIndex + entries.length, hasEntries ? slice.bytes : 0, log.commitIndex)
   }
 }
 
-/** The entries that the follower lacks are compacted. Nothing is offered to one that has not been heard of lately. */
+/** Offers a snapshot to a follower whose missing entries are compacted. An inactive follower is offered none. */
 function offerSnapshot(state: RaftState, follower: Progress): void {
   if (!follower.recentActive) return
-  const snapshot = metaAt(state, state.log.appliedIndex)
+  const snapshot = snapshotMetaAt(state, state.log.appliedIndex)
   state.messages.push({ kind: 'installSnapshot', from: state.id, to: follower.id, term: state.term, snapshot })
   follower.becomeSnapshot(snapshot.index)
 }

@@ -1,63 +1,60 @@
 /**
- * Becoming follower, candidate, leader: what is reset and what is kept.
- *
- * Owns: transitions between roles, the drawing of waits, and the table of followers that a leader keeps. Leaves to others:
- * why a transition happens.
+ * Transitions between the follower, pre-candidate, candidate and leader roles, and the state that each one resets.
  */
 import assert from 'node:assert'
 import { entryBytes } from './log.ts'
 import { Progress } from './progress.ts'
 import type { RaftState } from './state.ts'
-import { drawElectionTicks, stampNow } from './state.ts'
+import { randomElectionTicks, stampNow } from './state.ts'
 import type { MemberId, Proposal, Term } from './types.ts'
 import { EntryKind } from './types.ts'
 
 const NO_DATA = new Uint8Array(0)
 
-/** Follows `leader`, or nobody yet, in `term`. A new term has no vote. */
+/** Becomes a follower in `term`. `leader` is undefined if none is known yet. A new term clears the vote. */
 export function becomeFollower(state: RaftState, term: Term, leader: MemberId | undefined): void {
   assert(term >= state.term, 'a member never goes back to an earlier term')
   assert(leader !== state.id, 'nobody follows itself')
   if (leader !== undefined) state.goneTicksLeft = 0
   if (leader !== state.leader || term !== state.term) dropReads(state)
-  leaveRole(state)
+  resetRoleState(state)
   if (term > state.term) {
     state.term = term
     state.vote = undefined
   }
   state.role = 'follower'
   state.leader = leader
-  drawElectionTimeout(state)
+  resetElectionTimer(state)
 }
 
-/** Asks around before standing (thesis, 9.6). Neither term nor vote change. */
+/** Enters the pre-vote phase (thesis, 9.6). Neither the term nor the vote changes. */
 export function becomePreCandidate(state: RaftState): void {
   assert(state.role !== 'leader', 'a leader does not stand')
   dropReads(state)
   const votes = new Map(state.votes)
-  leaveRole(state)
+  resetRoleState(state)
   state.votes = votes
   state.role = 'preCandidate'
   state.leader = undefined
-  drawElectionTimeout(state)
+  resetElectionTimer(state)
 }
 
-/** Stands in the next term. Its own vote is cast here, and counts once it is on disk (`election.ts`). */
+/** Becomes a candidate in the next term, and votes for itself. That vote counts once it is on disk (`election.ts`). */
 export function becomeCandidate(state: RaftState): void {
   assert(state.role !== 'leader', 'a leader does not stand')
   dropReads(state)
-  leaveRole(state)
+  resetRoleState(state)
   state.term += 1
   state.vote = state.id
   state.role = 'candidate'
   state.leader = undefined
-  drawElectionTimeout(state)
+  resetElectionTimer(state)
 }
 
-/** Leads in the present term, and appends the entry by whose commit everything before it becomes committed (5.4.2). */
+/** Becomes the leader of the current term, and appends a noop entry. Committing it also commits all earlier entries (5.4.2). */
 export function becomeLeader(state: RaftState): void {
   assert(state.role !== 'leader' && state.vote === state.id, 'only a candidate of this term is elected')
-  leaveRole(state)
+  resetRoleState(state)
   state.role = 'leader'
   state.leader = state.id
   state.goneTicksLeft = 0
@@ -86,7 +83,7 @@ export function appendProposal(state: RaftState, proposal: Proposal): void {
   state.uncommittedBytes += entryBytes(proposal)
 }
 
-/** Makes the leader's table of followers agree with the membership. Newcomers start as probes at the end of the log. */
+/** Updates the leader's progress map to match the membership. New members start in the probe state at the end of the log. */
 export function syncFollowers(state: RaftState): void {
   assert(state.role === 'leader', 'only a leader has followers')
   const { config, log, membership } = state
@@ -96,8 +93,8 @@ export function syncFollowers(state: RaftState): void {
   state.followers = []
   for (const id of [...membership.voters, ...membership.learners]) {
     const progress = before.get(id) ?? new Progress(id, log.lastIndex + 1, window, config.electionTicks)
-    // A newcomer has had no chance to answer: it must not cost the leader its quorum.
-    if (before.size > 0 && !before.has(id)) progress.answered()
+    // A new member has had no chance to reply, and must not make the leader fail its quorum check.
+    if (before.size > 0 && !before.has(id)) progress.markActive()
     state.progress.set(id, progress)
     if (id === state.id) state.own = progress
     else state.followers.push(progress)
@@ -105,31 +102,31 @@ export function syncFollowers(state: RaftState): void {
   state.own?.acknowledge(log.writtenIndex)
 }
 
-/** Draws how long to wait before standing, and starts the wait. From a short range while the leader's process is known to be gone. */
-function drawElectionTimeout(state: RaftState): void {
+/** Restarts the election timer with a random timeout. The range is short while the leader's process is known to be gone. */
+function resetElectionTimer(state: RaftState): void {
   const ticks = state.goneTicksLeft > 0 ? state.config.goneTicksMax : state.config.electionTicks
   state.electionElapsed = 0
-  state.electionTimeout = drawElectionTicks(state.config, ticks, state.isLeaving)
+  state.electionTimeout = randomElectionTicks(state.config, ticks, state.isLeaving)
 }
 
-/** Drops all waiting reads: whoever could prove leadership for them has changed. */
+/** Drops all waiting reads, because the leader that could confirm them has changed. */
 function dropReads(state: RaftState): void {
   const { reads } = state
-  for (const context of reads.asked) state.readsDropped.push(context)
+  for (const context of reads.inFlight) state.readsDropped.push(context)
   for (const context of reads.waiting) state.readsDropped.push(context)
-  reads.asked = []
+  reads.inFlight = []
   reads.waiting = []
-  reads.questions = []
-  reads.askedQuestions = []
+  reads.followerRequests = []
+  reads.inFlightFollowerRequests = []
   reads.round = 0
   reads.elapsed = 0
 }
 
-function leaveRole(state: RaftState): void {
+function resetRoleState(state: RaftState): void {
   state.votes.clear()
   state.preVotes.clear()
   state.awaitsSlowVotes = false
-  state.standWhenApplied = false
+  state.campaignWhenApplied = false
   state.electionElapsed = 0
   state.heartbeatElapsed = 0
   state.heartbeatDue = false
@@ -140,10 +137,10 @@ function leaveRole(state: RaftState): void {
   state.transferElapsed = 0
   state.membershipIndex = 0
   state.lostVoter = undefined
-  state.owesCommit = false
+  state.hasUnsentCommit = false
   state.uncommittedBytes = 0
   state.acknowledgedIndex = 0
-  // Their waiters learn nothing, and time out: a forwarded proposal may be lost on the way as well.
+  // These requests time out without a reply, as they would if the forwarded message were lost.
   state.forwards = []
   state.forwardBytes = 0
 }

@@ -1,8 +1,5 @@
 /**
- * All mutable state of one core, in one record, with its invariants as a function.
- *
- * Owns: the fields and what must hold between them, and the outbox of the present turn. Leaves to others: every rule that
- * changes them.
+ * All mutable state of the Raft core, including its outbox, in one record, and the function that checks its invariants.
  */
 import assert from 'node:assert'
 import type { RaftConfig } from './config.ts'
@@ -13,59 +10,59 @@ import type { Progress } from './progress.ts'
 import type { ReadReady, RoleView } from './ready.ts'
 import type { Entry, HardState, Index, MemberId, Membership, Proposal, Role, SnapshotMeta, Term } from './types.ts'
 
-/** What the disk holds when a core starts. */
-export interface Restored {
+/** The state on disk that the core starts from. */
+export interface PersistedRaftState {
   /** Term 0, no vote and commit index 0 for a new member. */
   readonly hardState: HardState
   /**
-   * The compaction point. Its `membership` is the one as of `appliedIndex` (changes between the two are opaque to the
-   * core, so whoever applied them says what came of them); for a new cluster the initial one, with index 0 and term 0.
+   * The compaction point. Its `membership` is the one as of `appliedIndex`, because the core cannot decode the membership entries in
+   * between. For a new cluster it is the initial membership, with index 0 and term 0.
    */
   readonly snapshot: SnapshotMeta
   /** The log after `snapshot.index`, contiguous. */
   readonly entries: readonly Entry[]
-  /** Up to here the replica has applied. */
+  /** The last entry that the replica has applied. */
   readonly appliedIndex: Index
-  /** Whether this member was demoted as far as it has applied, and is no voter on its way. Default false. */
+  /** Whether the applied entries show that this member was demoted, unlike a learner that awaits promotion. Default false. */
   readonly isLeaving?: boolean
 }
 
-/** A follower that asks from which index on its reads are linearizable. */
-export interface Question {
+/** A follower's pending ReadIndex request. */
+export interface ReadIndexRequest {
   readonly from: MemberId
   readonly round: number
 }
 
 /**
- * Reads that wait for a proof of leadership. On a leader a round is one exchange of heartbeats, on a follower one question
- * to the leader.
+ * Reads that wait for leadership to be confirmed. On a leader a round is one exchange of heartbeats, and on a follower one request to the
+ * leader.
  */
 export interface PendingReads {
   /** Contexts of local reads that join the next round. */
   waiting: number[]
-  /** Contexts of local reads of the round under way. */
-  asked: number[]
-  /** Leader: followers' questions that join the next round; at most one of each follower. */
-  questions: Question[]
-  /** Leader: followers' questions of the round under way. */
-  askedQuestions: Question[]
-  /** The round under way; 0 when there is none. */
+  /** Contexts of local reads in the current round. */
+  inFlight: number[]
+  /** Leader: requests that join the next round, at most one per follower. */
+  followerRequests: ReadIndexRequest[]
+  /** Leader: followers' requests in the current round. */
+  inFlightFollowerRequests: ReadIndexRequest[]
+  /** The current round; 0 if there is none. */
   round: number
   /** Leader: the commit index when the round began. */
   roundIndex: Index
-  /** The last number used. Starts at random, so that no answer to an earlier life of this member fits a question of this one. */
+  /** The last round number used. It starts at random, so that a reply from before a restart cannot match a new request. */
   lastRound: number
-  /** Follower: ticks since the question was last sent. */
+  /** Follower: ticks since the request was last sent. */
   elapsed: number
 }
 
 /**
- * This member and another one contradict each other about what is committed: a disk lost or changed what it had kept.
- * - `refused`: this member holds committed entries up to `index` that the other one lacks, which leads in `term`.
- * - `lacking`: the other member holds them, and this one led in `term` without them.
- * - `twoLeaders`: the other one leads in `term` beside the one that this member knew.
+ * A disagreement with another member about committed entries, which means that a disk lost or changed durable data.
+ * - `refused`: this member holds committed entries up to `index`, and the other member leads `term` without them.
+ * - `lacking`: the other member holds them, and this member led `term` without them.
+ * - `twoLeaders`: the other member is a second leader of `term`.
  */
-export interface Contradiction {
+export interface LogConflict {
   readonly kind: 'refused' | 'lacking' | 'twoLeaders'
   readonly member: MemberId
   readonly term: Term
@@ -78,88 +75,88 @@ export interface RaftState {
   readonly log: RaftLog
   /** Raft paper, figure 2. Never decreases. */
   term: Term
-  /** Whom this member voted for in `term`. Changes once in a term at most. */
+  /** The member that this one voted for in `term`. It is set at most once per term. */
   vote: MemberId | undefined
   role: Role
   leader: MemberId | undefined
   /** As applied, not as appended. */
   membership: Membership
-  /** This member was demoted, for good: see `isPromotable`. */
+  /** This member was permanently demoted. See `isPromotable`. */
   isLeaving: boolean
-  /** The latest one, until this member agrees with a leader or its followers beyond that place. */
-  contradiction: Contradiction | undefined
+  /** The latest conflict. It is cleared once this member's log matches its leader's, or a follower's, past the conflict. */
+  logConflict: LogConflict | undefined
 
-  /** Ticks: on a leader since it last checked its quorum, on others since they last heard from a leader or gave a vote. */
+  /** On a leader, ticks since the last quorum check. Otherwise, ticks since the last message from a leader or the last granted vote. */
   electionElapsed: number
-  /** A follower or candidate stands when `electionElapsed` reaches it. */
+  /** A follower or candidate starts an election when `electionElapsed` reaches this. */
   electionTimeout: number
-  /** Ticks for which waits are still drawn short, because the leader's process is known to be gone. */
+  /** Remaining ticks during which election timeouts are short, because the leader's process is known to be gone. */
   goneTicksLeft: number
   /** Leader: ticks since the last heartbeat. */
   heartbeatElapsed: number
-  /** Leader: a heartbeat interval has passed; heartbeats go out at the end of the turn. */
+  /** Leader: a heartbeat interval has passed, so the next batch includes heartbeats. */
   heartbeatDue: boolean
-  /** Who answered what to this member's candidacy in this term. Kept while it asks around for the next: slow disks vote late. */
+  /** The replies to this member's vote requests in this term. They are kept during the next pre-vote, because slow disks vote late. */
   votes: Map<MemberId, boolean>
-  /** The same for the latest round of asking around. */
+  /** The replies to the latest pre-vote. */
   preVotes: Map<MemberId, boolean>
-  /** This member has just saved its vote, slowly. It supports no other election until this one has had its time. */
+  /** Saving this member's vote was slow. It grants no pre-vote until the extended election timeout has passed. */
   awaitsSlowVotes: boolean
-  /** The leader asked this member to stand, and it has to apply a membership change first. */
-  standWhenApplied: boolean
+  /** This member received `timeoutNow`, but has to apply a membership change first. */
+  campaignWhenApplied: boolean
 
-  /** Leader: everybody, itself included. Empty on others. */
+  /** Leader: the progress of all members, itself included. Empty in other roles. */
   progress: Map<MemberId, Progress>
   /** Leader: its own entry in `progress`. */
   own: Progress | undefined
-  /** Leader: everybody else's, in the order of the membership. */
+  /** Leader: the progress of all other members, in the order of the membership. */
   followers: Progress[]
   /** Leader: match indexes of voters, a scratch array for counting. */
   matches: Index[]
-  /** Leader: to whom leadership is being handed over. */
+  /** Leader: the target of the current leadership transfer. */
   transferTarget: MemberId | undefined
   transferElapsed: number
-  /** Leader: no membership change is accepted before this is applied. */
+  /** Leader: no membership change is accepted until this index is applied. */
   membershipIndex: Index
-  /** Leader: a voter that refused what it had acknowledged to this leader. */
+  /** Leader: a voter that no longer has entries that it acknowledged to this leader. */
   lostVoter: MemberId | undefined
-  /** Leader: some follower was not told of the commit index in this turn, and should be soon. */
-  owesCommit: boolean
+  /** Leader: some follower was not sent the commit index in this batch, and should get it soon. */
+  hasUnsentCommit: boolean
   /** Leader: bytes of entries beyond the commit index. */
   uncommittedBytes: number
-  /** Follower: the highest index acknowledged to this leader. 0 when it has just become the leader. */
+  /** Follower: the highest index acknowledged to the current leader. 0 after a change of leader. */
   acknowledgedIndex: Index
-  /** Follower: proposals for the leader that wait for the end of the turn. */
+  /** Follower: proposals to forward to the leader with the next batch. */
   forwards: Proposal[]
   forwardBytes: number
   reads: PendingReads
   /**
-   * The replicated clock in milliseconds as last heard from a leader; on a leader its own, with fractions. The log's stamps
-   * count beside it (`stampNow`). Never decreases in a term; a new leader's may be behind, and is followed all the same.
+   * The replicated clock in milliseconds: the last value received from a leader, or on a leader its own, with fractions. `stampNow` also
+   * considers the log's timestamps. It never decreases within a term, but a new leader's clock is adopted even if it is behind.
    */
   clockMs: number
-  /** The term whose leader `clockMs` was heard from. */
+  /** The term of the leader that `clockMs` came from. */
   clockTerm: Term
 
-  /** The outbox: what the next batch will hold. */
+  /** The outbox, which becomes the next batch. */
   messages: Message[]
-  promises: Message[]
+  messagesAfterSync: Message[]
   readsReady: ReadReady[]
   readsDropped: number[]
-  /** Accepted, and not yet handed out. */
+  /** An accepted snapshot that has not been returned in a batch yet. */
   snapshot: SnapshotMeta | undefined
 
-  /** What was handed out last. */
-  handedHardState: HardState
-  handedRoleView: RoleView
-  /** What the invariants saw last: these never go back. */
+  /** The values that were last returned in a batch. */
+  prevHardState: HardState
+  prevRoleView: RoleView
+  /** The values at the last invariant check, to verify that they never go back. */
   checkedTerm: Term
   checkedVote: MemberId | undefined
   checkedCommitIndex: Index
 }
 
-/** A follower of nobody, with what the disk holds. */
-export function createState(config: RaftConfig, restored: Restored): RaftState {
+/** Creates the state of a follower without a leader from the persisted state. */
+export function createState(config: RaftConfig, restored: PersistedRaftState): RaftState {
   const { hardState, snapshot, isLeaving = false } = restored
   const log = new RaftLog({
     snapshot,
@@ -178,16 +175,16 @@ export function createState(config: RaftConfig, restored: Restored): RaftState {
     leader: undefined,
     membership: snapshot.membership,
     isLeaving,
-    contradiction: undefined,
+    logConflict: undefined,
     electionElapsed: 0,
-    electionTimeout: drawElectionTicks(config, config.electionTicks, isLeaving),
+    electionTimeout: randomElectionTicks(config, config.electionTicks, isLeaving),
     goneTicksLeft: 0,
     heartbeatElapsed: 0,
     heartbeatDue: false,
     votes: new Map(),
     preVotes: new Map(),
     awaitsSlowVotes: false,
-    standWhenApplied: false,
+    campaignWhenApplied: false,
     progress: new Map(),
     own: undefined,
     followers: [],
@@ -196,30 +193,30 @@ export function createState(config: RaftConfig, restored: Restored): RaftState {
     transferElapsed: 0,
     membershipIndex: 0,
     lostVoter: undefined,
-    owesCommit: false,
+    hasUnsentCommit: false,
     uncommittedBytes: 0,
     acknowledgedIndex: 0,
     forwards: [],
     forwardBytes: 0,
     reads: {
       waiting: [],
-      asked: [],
-      questions: [],
-      askedQuestions: [],
+      inFlight: [],
+      followerRequests: [],
+      inFlightFollowerRequests: [],
       round: 0,
       roundIndex: 0,
-      lastRound: drawTicks(config, 2 ** 48),
+      lastRound: randomTicks(config, 2 ** 48),
       elapsed: 0,
     },
     clockMs: log.lastStampMs,
     clockTerm: log.lastTerm,
     messages: [],
-    promises: [],
+    messagesAfterSync: [],
     readsReady: [],
     readsDropped: [],
     snapshot: undefined,
-    handedHardState: hardState,
-    handedRoleView: { role: 'follower', term: hardState.term, leader: undefined },
+    prevHardState: hardState,
+    prevRoleView: { role: 'follower', term: hardState.term, leader: undefined },
     checkedTerm: hardState.term,
     checkedVote: hardState.vote,
     checkedCommitIndex: log.commitIndex,
@@ -227,16 +224,16 @@ export function createState(config: RaftConfig, restored: Restored): RaftState {
 }
 
 /** A whole number in [0, n), from the one source of randomness. */
-export function drawTicks(config: RaftConfig, n: number): number {
+export function randomTicks(config: RaftConfig, n: number): number {
   return Math.floor(config.random() * n)
 }
 
 /**
- * How long to wait before standing, from [ticks, 2 · ticks) (Raft paper, 5.2). One that was demoted waits for two election timeouts
- * longer: those that vote go first, if they can.
+ * Returns a random election timeout in [ticks, 2 · ticks) (Raft paper, 5.2). A demoted member waits two more election timeouts, so that
+ * voters campaign first.
  */
-export function drawElectionTicks(config: RaftConfig, ticks: number, isLeaving: boolean): number {
-  return ticks + drawTicks(config, ticks) + (isLeaving ? 2 * config.electionTicks : 0)
+export function randomElectionTicks(config: RaftConfig, ticks: number, isLeaving: boolean): number {
+  return ticks + randomTicks(config, ticks) + (isLeaving ? 2 * config.electionTicks : 0)
 }
 
 /** The replicated clock as entries and heartbeats carry it. Never behind the log. */
@@ -245,9 +242,9 @@ export function stampNow(state: RaftState): number {
 }
 
 /**
- * A follower learns the clock from what it sees of its leader. The first stamp in a term counts even if it is behind: the
- * leader's clock may lack what it had not heard from the one before. Whoever leads next must go on from the clock that the
- * latest entries were stamped by, not from one that ran ahead of it, or keys set meanwhile would fall due early.
+ * Updates a follower's replicated clock from its leader's timestamp. The first timestamp of a term is adopted even if it is behind, because
+ * the new leader may have missed the old leader's last updates. The next leader must continue from the clock that stamped the latest
+ * entries. A clock that ran ahead of it would expire recent keys early.
  */
 export function followClock(state: RaftState, stampMs: number): void {
   if (stampMs > state.clockMs || state.clockTerm < state.term) state.clockMs = stampMs
@@ -255,9 +252,9 @@ export function followClock(state: RaftState, stampMs: number): void {
 }
 
 /**
- * Whether this member may stand: it knows who votes, and votes itself or was demoted. One that was demoted does not count itself,
- * but others may not know yet that the change is committed, and may need its vote, which a longer log would refuse: then it has to
- * lead once more to tell them (thesis, 4.2.2). One that learns how to follow never stands.
+ * Whether this member may campaign: it knows the membership, and is a voter or was demoted. A demoted member does not count its own vote.
+ * But others may not know yet that the demotion is committed, and may need its vote, which it denies to shorter logs. It then has to lead
+ * once more to inform them (thesis, 4.2.2). A learner that is still joining never campaigns.
  */
 export function isPromotable(state: RaftState): boolean {
   const { membership, id, snapshot, isLeaving } = state
@@ -274,30 +271,30 @@ export function hasCommittedInTerm(state: RaftState): boolean {
   return state.log.termAt(state.log.commitIndex) === state.term
 }
 
-/** What the log up to `index` stands for, from the compaction point to the applied index; the membership is the applied one. */
-export function metaAt(state: RaftState, index: Index): SnapshotMeta {
+/** The snapshot metadata at `index`, which must be between the compaction point and the applied index. The membership is the applied one. */
+export function snapshotMetaAt(state: RaftState, index: Index): SnapshotMeta {
   const { log, membership } = state
   const term = log.termAt(index)
   assert(term !== undefined && index <= log.appliedIndex, 'the entry is applied, and kept or the compaction point')
   return { index, term, stampMs: log.stampAt(index), membership }
 }
 
-/** The hard state, if it differs from what was handed out last. */
+/** The hard state, if it changed since the last batch. */
 export function changedHardState(state: RaftState): HardState | undefined {
-  const { term, vote, log, handedHardState: handed } = state
+  const { term, vote, log, prevHardState: previous } = state
   const { commitIndex } = log
-  if (term === handed.term && vote === handed.vote && commitIndex === handed.commitIndex) return undefined
+  if (term === previous.term && vote === previous.vote && commitIndex === previous.commitIndex) return undefined
   return { term, vote, commitIndex }
 }
 
-/** Who leads, if that differs from what was handed out last. */
+/** The role, term and leader, if any of them changed since the last batch. */
 export function changedRoleView(state: RaftState): RoleView | undefined {
-  const { role, term, leader, handedRoleView: handed } = state
-  if (role === handed.role && term === handed.term && leader === handed.leader) return undefined
+  const { role, term, leader, prevRoleView: previous } = state
+  if (role === previous.role && term === previous.term && leader === previous.leader) return undefined
   return { role, term, leader }
 }
 
-/** Asserts what must hold between steps. Takes time in the number of members only. */
+/** Asserts the invariants that hold between steps. Its cost depends only on the number of members. */
 export function checkInvariants(state: RaftState): void {
   const { log } = state
   log.check()

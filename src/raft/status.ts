@@ -1,4 +1,4 @@
-/** What others may see of the core's state. */
+/** A read-only view of the Raft core's state. */
 import type { ProgressState } from './progress.ts'
 import { type RaftState, stampNow } from './state.ts'
 import type { Index, MemberId, Membership, Role, Term } from './types.ts'
@@ -11,7 +11,7 @@ export interface RaftStatus {
   readonly vote: MemberId | undefined
   readonly leader: MemberId | undefined
   readonly commitIndex: Index
-  /** Up to here entries were handed out for applying. */
+  /** The last entry that was returned for applying. */
   readonly appliedIndex: Index
   readonly lastIndex: Index
   /** The first entry that is still kept; one more than `lastIndex` when none is. */
@@ -30,12 +30,12 @@ export interface FollowerStatus {
   readonly matchIndex: Index
   readonly nextIndex: Index
   readonly recentActive: boolean
-  /** It has answered a heartbeat since the latest one was sent. */
-  readonly answers: boolean
+  /** The follower has replied to a heartbeat since the latest one was sent. */
+  readonly repliedToHeartbeat: boolean
   readonly paused: boolean
 }
 
-/** A copy of what others may see. */
+/** Returns a copy of the publicly visible state. */
 export function statusOf(state: RaftState): RaftStatus {
   return {
     id: state.id,
@@ -55,7 +55,7 @@ export function statusOf(state: RaftState): RaftStatus {
       matchIndex: follower.matchIndex,
       nextIndex: follower.nextIndex,
       recentActive: follower.recentActive,
-      answers: !follower.mayRepeat,
+      repliedToHeartbeat: !follower.mayRepeat,
       paused: follower.isPaused,
     })),
   }

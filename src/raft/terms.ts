@@ -1,7 +1,5 @@
 /**
- * The rules on terms that all messages share.
- *
- * Owns: what a later term makes of this member, and what somebody who is behind is told. Leaves to others: what a message says.
+ * The term checks that every message passes before it is dispatched.
  */
 import { replyToVote } from './election.ts'
 import { replyToAppend } from './follower.ts'
@@ -11,9 +9,8 @@ import type { RaftState } from './state.ts'
 import { holdsLease } from './state.ts'
 
 /**
- * A later term makes any member a follower (Raft paper, 5.1), with two exceptions: a pre-vote is a question about a term
- * that may never be, and a vote is ignored while the leader is known to be alive (thesis, 4.2.3). Returns whether the
- * message is handed on.
+ * A later term makes any member a follower (Raft paper, 5.1), with two exceptions. A pre-vote concerns a term that may never begin, and a
+ * vote request is ignored while the leader is known to be alive (thesis, 4.2.3). Returns whether to dispatch the message.
  */
 export function admitLaterTerm(state: RaftState, message: Message): boolean {
   switch (message.kind) {
@@ -38,8 +35,8 @@ export function admitLaterTerm(state: RaftState, message: Message): boolean {
 }
 
 /**
- * Who is behind is told the present term, if it asked for something; its answers count for nothing. Questions of clients
- * are good in any term, proposals only in their own. Returns whether the message is handed on.
+ * Handles a message from an earlier term. A request is rejected with the current term, and a reply is ignored. Read requests are valid in
+ * any term, but proposals only in their own. Returns whether to dispatch the message.
  */
 export function admitEarlierTerm(state: RaftState, message: Message): boolean {
   switch (message.kind) {
@@ -55,8 +52,8 @@ export function admitEarlierTerm(state: RaftState, message: Message): boolean {
     case 'readIndex':
       return true
     default:
-      // Also proposals: their origin relies on it that what it proposed in a term stands in the log before the first
-      // entry of a later term, or never will; so it may propose again what it then misses (replica/requests/waiters.ts).
+      // This includes proposals. Their origin relies on a proposal being in the log before the first entry of a later term, or never. That
+      // makes it safe to propose a missing one again (replica/requests/waiters.ts).
       return false
   }
 }

@@ -1,7 +1,5 @@
 /**
- * The nouns of the core: ids, entries, hard state, membership, snapshot metadata.
- *
- * Owns: their shapes and the checks on raw numbers and ids. Leaves to others: every rule about them.
+ * The basic types of the Raft core: ids, entries, hard state, membership and snapshot metadata.
  */
 import assert from 'node:assert'
 
@@ -37,7 +35,7 @@ export function assertCount(value: number): void {
   assert(Number.isSafeInteger(value) && value >= 0, 'an index, term or stamp is a safe integer, 0 or more')
 }
 
-/** What an entry holds. The numbers are on disk and on the wire; never reuse one. */
+/** The kinds of entries. The numbers are stored on disk and sent on the wire, so never reuse one. */
 export const EntryKind = {
   /** Appended by a new leader so that it can commit (thesis, 6.4). Carries no data. */
   noop: 0,
@@ -48,14 +46,14 @@ export const EntryKind = {
 } as const
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind]
 
-/** What a member asks the leader to append. */
+/** A request for the leader to append an entry. */
 export interface Proposal {
   readonly kind: EntryKind
   /** The member whose client waits for it. */
   readonly origin: MemberId
-  /** The origin's number for the request; unique for the life of the origin's process. */
+  /** The origin's sequence number for the request, unique within the origin's process. */
   readonly seq: number
-  /** Opaque bytes. Never changed after they were handed over. */
+  /** Opaque bytes. They must not be modified after they are proposed. */
   readonly data: Uint8Array
   /** CRC-32 of `data`, computed by the origin; carried here, checked where the entry is applied. */
   readonly checksum: number
@@ -72,22 +70,22 @@ export interface Entry extends Proposal {
   readonly stampMs: number
 }
 
-/** What must be on disk before any promise that rests on it leaves (Raft paper, figure 2). */
+/** The state that must be on disk before any message that depends on it is sent (Raft paper, figure 2). */
 export interface HardState {
   readonly term: Term
-  /** Whom this member voted for in `term`. */
+  /** The member that this one voted for in `term`. */
   readonly vote: MemberId | undefined
   /** May lag behind on disk: it is learnt again from the leader. */
   readonly commitIndex: Index
 }
 
-/** Who is in the cluster. Both lists are sorted by id and disjoint. */
+/** The members of the cluster. Both lists are sorted by id and disjoint. */
 export interface Membership {
   readonly voters: readonly MemberId[]
   readonly learners: readonly MemberId[]
 }
 
-/** What a snapshot stands for: everything up to and including `index`. */
+/** Describes a snapshot, which covers all entries up to and including `index`. */
 export interface SnapshotMeta {
   readonly index: Index
   readonly term: Term
@@ -100,7 +98,7 @@ export interface SnapshotMeta {
 export type MembershipChange =
   | { readonly kind: 'addLearner'; readonly id: MemberId }
   | { readonly kind: 'addVoter'; readonly id: MemberId }
-  /** A voter becomes a learner: it still gets the log, so that what it was asked for can be answered before it goes. */
+  /** Makes a voter a learner. It still receives the log, so that it can complete its pending requests before it is removed. */
   | { readonly kind: 'demote'; readonly id: MemberId }
   | { readonly kind: 'remove'; readonly id: MemberId }
 

@@ -48,7 +48,7 @@ export interface ReplicaParts {
   readonly firstSeq: number
   /** Called when there is something to do and no turn is under way, or the replica may `overlap` it. */
   readonly wake: () => void
-  /** Called when something is owed to followers that may wait a moment: `tellCommit` pays it. Without it the next tick does. */
+  /** Called when something is owed to followers that may wait a moment: `broadcastCommit` pays it. Without it the next tick does. */
   readonly later?: (commitIndex: number) => void
   /** Whether members have room for a larger store. Where not, clients of this member cannot make it grow. Missing: always. */
   readonly hasSpace?: () => boolean

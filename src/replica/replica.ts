@@ -190,7 +190,7 @@ export class Replica implements PeerEvents {
 
   /** What `later` asked for: followers hear of the commit index, though there is nothing else to tell them. */
   tellCommit(): void {
-    this.#raft.tellCommit()
+    this.#raft.broadcastCommit()
     this.#wakeUp()
   }
 
@@ -225,7 +225,7 @@ export class Replica implements PeerEvents {
     this.#propose()
     if (this.#leader.role.leader !== undefined) this.#proposer.askReads()
     const ready = this.#raft.ready()
-    if (this.#raft.owesCommit) this.#later(this.#raft.commitIndex)
+    if (this.#raft.hasUnsentCommit) this.#later(this.#raft.commitIndex)
     if (ready === undefined) {
       this.#inbox.settleOffer(false)
       const write = this.#writer.build(undefined)
@@ -240,7 +240,7 @@ export class Replica implements PeerEvents {
     const generation = ready.snapshot === undefined ? undefined : this.#switchTo(ready.snapshot)
     this.#inbox.settleOffer(false)
     this.#apply(ready)
-    this.#promises = ready.promises
+    this.#promises = ready.messagesAfterSync
     return this.#writer.build(ready, generation)
   }
 
@@ -260,7 +260,7 @@ export class Replica implements PeerEvents {
     assert(this.#turnOpen, 'written() ends a turn that poll() began')
     this.#turnOpen = false
     if (this.#leader.role.role === 'candidate') this.#time.resume()
-    if (this.#time.isSlow && this.#promises.some(isVote)) this.#raft.allowForDisks(this.#inbox.ticks)
+    if (this.#time.isSlow && this.#promises.some(isVote)) this.#raft.extendElectionTimeout(this.#inbox.ticks)
     if (this.#raftTurnOpen) this.#raft.written()
     this.#raftTurnOpen = false
     const promises = this.#promises
@@ -344,7 +344,7 @@ export class Replica implements PeerEvents {
   #tickRaft(): void {
     this.#raft.tick()
     this.members.noteLost(this.#raft.lostVoter)
-    this.#contradictions.note(this.#raft.contradiction)
+    this.#contradictions.note(this.#raft.logConflict)
     if (this.members.membership.learners.length > 0) {
       this.#promotion.tend(this.#raft, this.#store.members, this.#time.beganMs, this.#requests.changeProposer.number)
     }

@@ -22,7 +22,7 @@ const VOTES: readonly Bug[] = [
   {
     name: 'a vote is answered before the disk has it',
     file: ELECTION,
-    find: "state.promises.push({ kind: 'voteReply'",
+    find: "state.messagesAfterSync.push({ kind: 'voteReply'",
     put: "state.messages.push({ kind: 'voteReply'",
     risks: 'data',
     seenToo: 'tests/raft/paper.test.ts',
@@ -97,7 +97,7 @@ const VOTES: readonly Bug[] = [
   {
     name: 'all wait equally long before they stand',
     file: STATE,
-    find: 'return ticks + drawTicks(config, ticks) +',
+    find: 'return ticks + randomTicks(config, ticks) +',
     put: 'return ticks +',
     risks: 'neither',
     test: 'tests/raft/paper.test.ts',
@@ -131,7 +131,7 @@ const ENTRIES: readonly Bug[] = [
   {
     name: 'entries are acknowledged before the disk has them',
     file: FOLLOWER,
-    find: "  state.promises.push({\n    kind: 'appendReply'",
+    find: "  state.messagesAfterSync.push({\n    kind: 'appendReply'",
     put: "  state.messages.push({\n    kind: 'appendReply'",
     risks: 'data',
   },
@@ -224,7 +224,7 @@ const ENTRIES: readonly Bug[] = [
   {
     name: 'what was cut off and replaced is not written again',
     file: LOG,
-    find: '    this.#handedIndex = Math.min(this.#handedIndex, index - 1)\n    this.#writtenIndex',
+    find: '    this.#submittedIndex = Math.min(this.#submittedIndex, index - 1)\n    this.#writtenIndex',
     put: '    this.#writtenIndex',
     risks: 'data',
   },

@@ -97,8 +97,8 @@ const DISK: readonly Bug[] = [
   {
     name: 'the log is trimmed beyond the checkpoint',
     file: TURN,
-    find: 'keeper.trimTo(raft.heldIndex, checkpoints.savedIndex,',
-    put: 'keeper.trimTo(raft.heldIndex, this.#parts.store.appliedIndex,',
+    find: 'keeper.trimTo(raft.retainAfterIndex, checkpoints.savedIndex,',
+    put: 'keeper.trimTo(raft.retainAfterIndex, this.#parts.store.appliedIndex,',
     risks: 'data',
     seenToo: 'tests/replica/turn/turn.test.ts',
   },
@@ -128,7 +128,7 @@ const DISK: readonly Bug[] = [
   {
     name: 'a change of the members that counts already may be forgotten in a crash',
     file: REPLICA,
-    find: '    if (hasChange || this.members.roster.isUnsaved) this.#flusher.request(() => {})\n    // A start judges by the checkpoint whether this member was removed, and whom to dial first.\n    this.#checkpoints.request(() => {}, false)\n',
+    find: '    if (hasChange || this.members.roster.isUnsaved) this.#flusher.request(() => {})\n    // A start judges by the checkpoint whether this member was removed, and recipient to dial first.\n    this.#checkpoints.request(() => {}, false)\n',
     put: '',
     risks: 'data',
     seenToo: 'tests/replica/membership/members.test.ts',
@@ -218,7 +218,7 @@ const MEMBERS: readonly Bug[] = [
   {
     name: 'a member that died before it caught up gets a vote',
     file: STEWARDSHIP,
-    find: '          learner?.answers === true &&\n          learner.state',
+    find: '          learner?.repliedToHeartbeat === true &&\n          learner.state',
     put: '          learner !== undefined &&\n          learner.state',
     risks: 'progress',
     seenToo: 'tests/replica/leader/learner-promotion.test.ts',

@@ -95,7 +95,7 @@ export function acknowledgeAll(raft: Raft): void {
 
 /** One whole turn. Throws when there is nothing to do. */
 export function turn(raft: Raft): Ready {
-  raft.tellCommit()
+  raft.broadcastCommit()
   const ready = raft.ready()
   if (ready === undefined) throw new Error('the core has nothing to do')
   raft.written()
@@ -106,7 +106,7 @@ export function turn(raft: Raft): Ready {
 export function turns(raft: Raft): Ready[] {
   const batches: Ready[] = []
   while (batches.length < 1000) {
-    raft.tellCommit()
+    raft.broadcastCommit()
     const ready = raft.ready()
     if (ready === undefined) return batches
     raft.written()
@@ -122,7 +122,7 @@ export function batch(fields: Partial<Ready>): Ready {
     entries: [],
     snapshot: undefined,
     messages: [],
-    promises: [],
+    messagesAfterSync: [],
     committed: [],
     reads: [],
     readsDropped: [],
@@ -191,7 +191,7 @@ export function heartbeat(
 
 /** The messages of a kind in a batch, wherever they are. */
 export function messagesOf<K extends Kind>(ready: Ready | undefined, kind: K): Of<K>[] {
-  const all = [...(ready?.messages ?? []), ...(ready?.promises ?? [])]
+  const all = [...(ready?.messages ?? []), ...(ready?.messagesAfterSync ?? [])]
   return all.filter((message): message is Of<K> => message.kind === kind)
 }
 

@@ -197,7 +197,7 @@ describe('a leader whose process is gone', () => {
 
   test('one that was demoted leaves the short waits to those that vote', () => {
     const raft = makeRaft({ term: 1, voters: '23', learners: '1' })
-    raft.leave()
+    raft.markDemoted()
     raft.step(heartbeat(0))
     turn(raft)
     raft.reportGone(memberId('2'))

@@ -37,7 +37,7 @@ describe('appends', () => {
       batch({
         hardState: { term: 1, vote: undefined, commitIndex: 1 },
         entries,
-        promises: [appendReply('1', 2, to2)],
+        messagesAfterSync: [appendReply('1', 2, to2)],
         committed: [makeEntry(1, 1)],
         mustSync: true,
       }),
@@ -49,7 +49,7 @@ describe('appends', () => {
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
     raft.step(append(1, 1, [makeEntry(2, 1)], 0))
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
-    expect(turn(raft).promises).toEqual([appendReply('1', 2, to2)])
+    expect(turn(raft).messagesAfterSync).toEqual([appendReply('1', 2, to2)])
   })
 
   test('a refusal between keeps its place', () => {
@@ -57,7 +57,7 @@ describe('appends', () => {
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
     raft.step(append(5, 1, [], 0))
     raft.step(append(1, 1, [makeEntry(2, 1)], 0))
-    expect(turn(raft).promises).toEqual([
+    expect(turn(raft).messagesAfterSync).toEqual([
       appendReply('1', 1, to2),
       appendReply('1', 5, { ...to2, rejected: true, hintIndex: 1, hintTerm: 1 }),
       appendReply('1', 2, to2),
@@ -73,7 +73,7 @@ describe('appends', () => {
       batch({ hardState: { term: 1, vote: undefined, commitIndex: 1 }, committed: [makeEntry(1, 1)] }),
     )
     raft.step(append(1, 1, [], 1))
-    expect(turn(raft)).toEqual(batch({ promises: [appendReply('1', 1, to2)] }))
+    expect(turn(raft)).toEqual(batch({ messagesAfterSync: [appendReply('1', 1, to2)] }))
   })
 
   test('a new leader is answered though the one before had been', () => {
@@ -81,13 +81,13 @@ describe('appends', () => {
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
     turn(raft)
     raft.step(append(1, 1, [], 1, { from: '3', term: 2 }))
-    expect(turn(raft).promises).toEqual([appendReply('1', 1, { to: '3', term: 2 })])
+    expect(turn(raft).messagesAfterSync).toEqual([appendReply('1', 1, { to: '3', term: 2 })])
   })
 
   test('one that lies wholly in what is committed is answered with the commit index', () => {
     const raft = makeFollower({ log: [1, 1, 1], commitIndex: 2 })
     raft.step(append(0, 0, [makeEntry(1, 1)], 1))
-    expect(turn(raft)).toEqual(batch({ promises: [appendReply('1', 2, to2)] }))
+    expect(turn(raft)).toEqual(batch({ messagesAfterSync: [appendReply('1', 2, to2)] }))
   })
 
   test('the commit index of a message reaches only as far as its entries', () => {
@@ -109,7 +109,7 @@ describe('appends', () => {
     raft.step(append(1, 1, [makeEntry(2, 1)], 0))
     raft.written()
     expect(turn(raft)).toEqual(
-      batch({ entries: [makeEntry(2, 1)], promises: [appendReply('1', 2, to2)], mustSync: true }),
+      batch({ entries: [makeEntry(2, 1)], messagesAfterSync: [appendReply('1', 2, to2)], mustSync: true }),
     )
   })
 
@@ -175,7 +175,7 @@ describe('snapshots', () => {
   test('one that is not newer than what is committed is answered and forgotten', () => {
     const raft = makeFollower({ log: [1, 1, 1, 1, 1], commitIndex: 4 })
     raft.step(make('installSnapshot', { snapshot }))
-    expect(turn(raft)).toEqual(batch({ promises: [appendReply('1', 4, to2)] }))
+    expect(turn(raft)).toEqual(batch({ messagesAfterSync: [appendReply('1', 4, to2)] }))
     expect(raft.status().membership).toEqual(membership('123'))
   })
 
@@ -188,7 +188,7 @@ describe('snapshots', () => {
         hardState: { term: 1, vote: undefined, commitIndex: 5 },
         entries: [makeEntry(5, 1)],
         snapshot,
-        promises: [appendReply('1', 5, to2)],
+        messagesAfterSync: [appendReply('1', 5, to2)],
         mustSync: true,
       }),
     )

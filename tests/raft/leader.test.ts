@@ -324,7 +324,7 @@ describe('check-quorum', () => {
       raft.tick()
       expect(raft.status().progress[0]?.recentActive, `after tick ${tick}`).toBe(true)
     }
-    expect([raft.status().progress[1]?.recentActive, raft.heldIndex]).toEqual([false, 1])
+    expect([raft.status().progress[1]?.recentActive, raft.retainAfterIndex]).toEqual([false, 1])
   })
 
   test('a follower whose process is gone counts as silent', () => {
@@ -402,7 +402,7 @@ test('a second leader in one term ends the office of the first, and not its proc
   const raft = makeSettledLeader()
   raft.step(heartbeat(0))
   expect(raft.status()).toMatchObject({ role: 'follower', leader: undefined })
-  expect(raft.contradiction).toEqual({ kind: 'twoLeaders', member: two, term: 1, index: 1 })
+  expect(raft.logConflict).toEqual({ kind: 'twoLeaders', member: two, term: 1, index: 1 })
 })
 
 test('a leader makes nothing of what is meant for followers and candidates', () => {
@@ -420,7 +420,7 @@ describe('a leader that hears of committed entries which it lacks', () => {
   test('gives up before its first commit: whoever has them can lead', () => {
     const raft = makeLeader({ log: [1, 1], term: 1 })
     raft.step(claim)
-    expect([raft.status().role, raft.contradiction]).toEqual(['follower', undefined])
+    expect([raft.status().role, raft.logConflict]).toEqual(['follower', undefined])
   })
 
   test('leads on after it, sends that member nothing, and does not count it', () => {
@@ -428,7 +428,7 @@ describe('a leader that hears of committed entries which it lacks', () => {
     raft.step(appendReply('2', 3, { term: 2 }))
     raft.step(claim)
     turns(raft)
-    expect(raft.contradiction).toEqual({ kind: 'lacking', member: three, term: 2, index: 5 })
+    expect(raft.logConflict).toEqual({ kind: 'lacking', member: three, term: 2, index: 5 })
     raft.propose([makeProposal()])
     expect(messagesOf(turn(raft), 'append').map(({ to }) => to)).toEqual(['2'])
     ticks(raft, CONFIG.electionTicks * 3)

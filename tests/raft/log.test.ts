@@ -28,8 +28,8 @@ function termsOf(log: RaftLog): Term[] {
 }
 
 function marksOf(log: RaftLog) {
-  const { compactIndex, lastIndex, commitIndex, appliedIndex, handedIndex, writtenIndex } = log
-  return { compactIndex, lastIndex, commitIndex, appliedIndex, handedIndex, writtenIndex }
+  const { compactIndex, lastIndex, commitIndex, appliedIndex, submittedIndex, writtenIndex } = log
+  return { compactIndex, lastIndex, commitIndex, appliedIndex, submittedIndex, writtenIndex }
 }
 
 describe('starting', () => {
@@ -40,7 +40,7 @@ describe('starting', () => {
       lastIndex: 0,
       commitIndex: 0,
       appliedIndex: 0,
-      handedIndex: 0,
+      submittedIndex: 0,
       writtenIndex: 0,
     })
     expect([log.termAt(0), log.lastTerm, log.lastStampMs, log.termAt(1)]).toEqual([0, 0, 0, undefined])
@@ -48,7 +48,7 @@ describe('starting', () => {
 
   test('what comes from the disk is written, and what was applied is committed even if the mark of that was lost', () => {
     const log = makeLog([1, 1, 2], { commitIndex: 1, appliedIndex: 2 })
-    expect(marksOf(log)).toMatchObject({ commitIndex: 2, appliedIndex: 2, handedIndex: 3, writtenIndex: 3 })
+    expect(marksOf(log)).toMatchObject({ commitIndex: 2, appliedIndex: 2, submittedIndex: 3, writtenIndex: 3 })
     expect([log.hasUnwritten(), log.hasCommitted(), log.lastStampMs]).toEqual([false, false, 200])
   })
 
@@ -84,7 +84,7 @@ describe('comparing', () => {
     [5, 0, 0],
     [0, 0, 0],
   ])('terms 1, 2, 4, 4, 5 can agree with an entry %i/%i at %i at the latest', (index, term, agreeIndex) => {
-    expect(makeLog([1, 2, 4, 4, 5]).agreeAt(index, term)).toBe(agreeIndex)
+    expect(makeLog([1, 2, 4, 4, 5]).findConflictByTerm(index, term)).toBe(agreeIndex)
   })
 
   test('what is committed matches whatever a leader says of it', () => {
@@ -262,7 +262,7 @@ describe('compaction and snapshots', () => {
       lastIndex: 9,
       commitIndex: 9,
       appliedIndex: 9,
-      handedIndex: 0,
+      submittedIndex: 0,
       writtenIndex: 0,
     })
     expect([log.lastTerm, log.lastStampMs, log.hasUnwritten(), log.takeUnwritten()]).toEqual([4, 450, true, []])

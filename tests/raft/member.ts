@@ -64,7 +64,7 @@ export class Member {
 
   /** The first half of a turn: takes a batch and applies what is committed. Its messages may leave now. */
   take(): Ready | undefined {
-    this.#core.tellCommit()
+    this.#core.broadcastCommit()
     const batch = this.#core.ready()
     this.#batch = batch
     for (const entry of batch?.committed ?? []) {
@@ -82,7 +82,7 @@ export class Member {
     this.#disk = persist(this.#disk, batch, this.#core.status().membership)
     if (batch.mustSync) this.#synced = this.#disk
     this.#core.written()
-    return batch.promises
+    return batch.messagesAfterSync
   }
 
   /** Power cut: a batch that is not written, and writes that were not synced, are lost. */

@@ -1,7 +1,7 @@
 /** Voters and learners: order, majorities, and one change at a time. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { applyChange, majority, majorityIndex, makeMembership, tally } from '../../src/raft/membership.ts'
+import { applyChange, majority, majorityIndex, makeMembership, tallyVotes } from '../../src/raft/membership.ts'
 import type { MembershipChange } from '../../src/raft/types.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { membership } from './builders.ts'
@@ -55,7 +55,7 @@ test.each([
     ...[...granted].map((id) => [memberId(id), true] as const),
     ...[...refused].map((id) => [memberId(id), false] as const),
   ])
-  expect(tally(membership(voters, '789'), votes)).toBe(expected)
+  expect(tallyVotes(membership(voters, '789'), votes)).toBe(expected)
 })
 
 describe('one change', () => {

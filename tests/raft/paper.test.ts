@@ -65,7 +65,9 @@ describe('5.1 Raft basics', () => {
   test('a message of an earlier term is turned away, and its sender is told the present term', () => {
     const raft = makeRaft({ term: 2 })
     raft.step(append(0, 0, [makeEntry(1, 1)], 1, { term: 1 }))
-    expect(turn(raft)).toEqual(batch({ promises: [appendReply('1', 0, { to: '2', term: 2, rejected: true })] }))
+    expect(turn(raft)).toEqual(
+      batch({ messagesAfterSync: [appendReply('1', 0, { to: '2', term: 2, rejected: true })] }),
+    )
     expect(raft.status()).toMatchObject({ lastIndex: 0, leader: undefined })
   })
 
@@ -75,7 +77,7 @@ describe('5.1 Raft basics', () => {
     raft.step(make('voteReply', { term: 2, granted: true }))
     expect(raft.status().role).toBe('candidate')
     const refusal = make('voteReply', { from: '1', to: '2', term: 3, granted: false })
-    expect(turn(raft)).toEqual(batch({ promises: [refusal] }))
+    expect(turn(raft)).toEqual(batch({ messagesAfterSync: [refusal] }))
   })
 })
 
@@ -116,7 +118,7 @@ describe('5.2 Leader election', () => {
     expect(turn(raft)).toEqual(
       batch({
         hardState: { term: 2, vote: memberId('1'), commitIndex: 0 },
-        promises: [
+        messagesAfterSync: [
           make('vote', { from: '1', to: '2', term: 2, lastIndex: 0, lastTerm: 0, transfer: false }),
           make('vote', { from: '1', to: '3', term: 2, lastIndex: 0, lastTerm: 0, transfer: false }),
         ],
@@ -169,7 +171,7 @@ describe('5.2 Leader election', () => {
     expect(ready.hardState).toEqual({ term: 1, vote: '2', commitIndex: 0 })
     expect(ready.mustSync).toBe(true)
     expect(ready.messages).toEqual([])
-    expect(ready.promises).toHaveLength(1)
+    expect(ready.messagesAfterSync).toHaveLength(1)
   })
 
   test('a candidate becomes a follower on an append of its own term or a later one', () => {
@@ -324,7 +326,7 @@ describe('5.3 Log replication', () => {
     for (let ready = follower.ready(); ready !== undefined; ready = follower.ready()) {
       follower.written()
       disk = logAfter(disk, ready.entries)
-      for (const reply of ready.promises) leader.step(reply)
+      for (const reply of ready.messagesAfterSync) leader.step(reply)
       const sent = turns(leader).flatMap((batch) => batch.messages)
       for (const message of sent.filter((message) => message.to === '2')) {
         if (message.kind === 'append' && message.entries.length > 0) probes++
@@ -390,7 +392,7 @@ describe('5.5 Follower and candidate crashes', () => {
     raft.step(message)
     const first = turn(raft)
     raft.step(message)
-    expect(turn(raft)).toEqual(batch({ promises: first.promises }))
+    expect(turn(raft)).toEqual(batch({ messagesAfterSync: first.messagesAfterSync }))
   })
 
   test('an old, shorter append cuts nothing off', () => {
@@ -439,7 +441,7 @@ describe('7 Log compaction', () => {
       batch({
         hardState: { term: 2, vote: undefined, commitIndex: 3 },
         snapshot,
-        promises: [appendReply('1', 3, { to: '2', term: 2 })],
+        messagesAfterSync: [appendReply('1', 3, { to: '2', term: 2 })],
         roleView: { role: 'follower', term: 2, leader: memberId('2') },
         mustSync: true,
       }),
@@ -461,7 +463,7 @@ describe('7 Log compaction', () => {
     const ready = turn(raft)
     expect(ready.snapshot).toBeUndefined()
     expect(ready.committed.map((entry) => entry.index)).toEqual([1, 2])
-    expect(ready.promises).toEqual([appendReply('1', 2, { to: '2' })])
+    expect(ready.messagesAfterSync).toEqual([appendReply('1', 2, { to: '2' })])
     expect(raft.status()).toMatchObject({ firstIndex: 1, lastIndex: 3 })
   })
 })

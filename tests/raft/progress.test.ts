@@ -33,7 +33,7 @@ describe('probe', () => {
       inflightBytes: 0,
     })
     expect(() => progress.sent(6, 100, 3)).toThrow('paused')
-    progress.heard(6)
+    progress.onHeartbeatReply(6)
     expect(progress.isPaused).toBe(false)
   })
 
@@ -129,12 +129,12 @@ describe('replicate', () => {
     const progress = makeReplicating(4, 2)
     progress.sent(5, 10, 4)
     progress.sent(6, 10, 4)
-    progress.heard(6)
+    progress.onHeartbeatReply(6)
     expect([progress.inflightCount, progress.appendDue, progress.recentActive]).toEqual([1, true, true])
     progress.sent(6, 0, 4)
     expect(progress.appendDue).toBe(false)
     progress.acknowledge(6)
-    progress.heard(6)
+    progress.onHeartbeatReply(6)
     expect(progress.appendDue).toBe(false)
   })
 
@@ -153,7 +153,7 @@ describe('snapshot', () => {
   test('nothing is sent until the follower has it; then it goes on right behind', () => {
     const progress = makeProgress()
     progress.becomeSnapshot(9)
-    progress.heard(12)
+    progress.onHeartbeatReply(12)
     expect([progress.isPaused, progress.backOff(4, 1)]).toEqual([true, false])
     progress.becomeProbe()
     expect(stateOf(progress)).toMatchObject({ state: 'probe', nextIndex: 10, isPaused: false })
@@ -164,7 +164,7 @@ describe('snapshot', () => {
     progress.becomeSnapshot(9)
     progress.snapshotFailed()
     expect(stateOf(progress)).toMatchObject({ state: 'probe', nextIndex: 1, isPaused: true })
-    progress.heard(9)
+    progress.onHeartbeatReply(9)
     expect(progress.isPaused).toBe(false)
   })
 })

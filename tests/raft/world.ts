@@ -240,7 +240,7 @@ export class World {
   #checkLeaders(): void {
     for (const [i, member] of this.#members.entries()) {
       if (!member.alive) continue
-      must(member.core.contradiction === undefined, 'members contradict each other, though no disk lost anything')
+      must(member.core.logConflict === undefined, 'members contradict each other, though no disk lost anything')
       const { role, term, firstIndex, lastIndex } = member.core.status()
       if (role !== 'leader') continue
       const id = this.#ids[i] as MemberId

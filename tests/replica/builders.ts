@@ -37,7 +37,7 @@ export function batch(fields: Partial<Ready>): Ready {
     entries: [],
     snapshot: undefined,
     messages: [],
-    promises: [],
+    messagesAfterSync: [],
     committed: [],
     reads: [],
     readsDropped: [],

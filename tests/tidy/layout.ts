@@ -295,7 +295,7 @@ export const RAFT_ORDER: readonly (readonly string[])[] = [
   ['state.ts'],
   ['replication.ts', 'status.ts'],
   ['roles.ts', 'reads.ts'],
-  ['contradiction.ts'],
+  ['log-conflict.ts'],
   ['election.ts', 'follower.ts', 'leader.ts'],
   ['terms.ts', 'dispatch.ts'],
   ['raft.ts'],

@@ -1,16 +1,16 @@
 /**
  * Members that contradict this one about what is committed, in words for the operator.
  *
- * Owns: the alarm, and its end. Leaves to the core what each of the two members does (`raft/contradiction.ts`).
+ * Owns: the alarm, and its end. Leaves to the core what each of the two members does (`raft/log-conflict.ts`).
  */
-import type { Contradiction } from '../../raft/raft.ts'
+import type { LogConflict } from '../../raft/raft.ts'
 import type { MemberList } from '../../store/tree/members.ts'
 import type { Alarms } from './alarms.ts'
 
 export class Contradictions {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>
   readonly #members: Pick<MemberList, 'get'>
-  #noted: Contradiction | undefined
+  #noted: LogConflict | undefined
 
   constructor(alarms: Pick<Alarms, 'raise' | 'clear'>, members: Pick<MemberList, 'get'>) {
     this.#alarms = alarms
@@ -18,14 +18,14 @@ export class Contradictions {
   }
 
   /** Once a tick: what the core knows. */
-  note(found: Contradiction | undefined): void {
+  note(found: LogConflict | undefined): void {
     if (found === this.#noted) return
     this.#noted = found
     if (found === undefined) this.#alarms.clear('MUSTER_LOGS_DIFFER')
     else this.#alarms.raise('MUSTER_LOGS_DIFFER', this.#explain(found))
   }
 
-  #explain({ kind, member, term, index }: Contradiction): string {
+  #explain({ kind, member, term, index }: LogConflict): string {
     const name = this.#members.get(member)?.name ?? ''
     const other = name === '' ? member : `"${name}" (${member})`
     switch (kind) {

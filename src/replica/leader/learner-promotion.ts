@@ -64,7 +64,7 @@ export class LearnerPromotion {
         const isKnown = (members.get(id)?.clientURLs.length ?? 0) > 0
         const isThere =
           isKnown &&
-          learner?.answers === true &&
+          learner?.repliedToHeartbeat === true &&
           learner.state === 'replicate' &&
           learner.matchIndex >= this.#roundIndex
         if (isThere && nowMs > this.#roundMs) return { kind: 'promote', id }

@@ -30,7 +30,7 @@ export interface MembersParts {
   readonly id: MemberId
   readonly restored: Pick<RaftState, 'membership'>
   readonly roster: RosterData
-  readonly raft: Pick<Raft, 'applyMembership' | 'leave'>
+  readonly raft: Pick<Raft, 'applyMembership' | 'markDemoted'>
   readonly store: StateMachine
   readonly transport: Pick<Transport, 'setRemotes'>
   readonly stats: Pick<ReplicaStats, 'keepOnly'>
@@ -149,7 +149,7 @@ export class Members {
   installed(membership: Membership): void {
     const { id, store, raft } = this.#parts
     this.#membership = membership
-    if (store.members.isRemoved(id)) raft.leave()
+    if (store.members.isRemoved(id)) raft.markDemoted()
   }
 
   /** Once a turn: what was applied reaches the transport. Returns whether anything has changed that the disk must not forget. */

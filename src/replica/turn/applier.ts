@@ -7,7 +7,7 @@
  */
 import assert from 'node:assert'
 import { crc32 } from 'node:zlib'
-import type { Ahead } from '../../raft/ready.ts'
+import type { EarlyReady } from '../../raft/ready.ts'
 import { type Entry, EntryKind, type MemberId, type SnapshotMeta, type Term } from '../../raft/types.ts'
 import { decodeCommand } from '../../store/commands/command-codec.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
@@ -40,7 +40,7 @@ export class Applier {
   }
 
   /** Applies what the core has decided, and lets the reads go on that waited for it. */
-  take({ committed, reads, readsDropped }: Ahead, store: StateMachine): void {
+  take({ committed, reads, readsDropped }: EarlyReady, store: StateMachine): void {
     const { waiters } = this.#parts
     this.apply(committed, store)
     for (const read of reads) waiters.readReady(read.context, read.index)

@@ -35,7 +35,7 @@ export interface OverlapParts {
 
 /** Whether an open turn has anything to do beside its write. */
 export function mayOverlap({ raft, leader, time }: OverlapParts): boolean {
-  return (leader.role.role === 'leader' || time.isSlow) && raft.mayGoAhead
+  return (leader.role.role === 'leader' || time.isSlow) && raft.hasEarlyReady
 }
 
 /** To be called while a turn is open. Returns whether the member went on. */
@@ -50,7 +50,7 @@ export function overlap(parts: OverlapParts): boolean {
   leader.noteClock(raft.clockMs, nowMs)
   proposer.proposeSmall(leads)
   proposer.askReads()
-  const ahead = raft.ahead()
+  const ahead = raft.earlyReady()
   if (ahead === undefined) return true
   outbox.send(ahead.messages, nowMs)
   applier.take(ahead, store)
@@ -74,6 +74,6 @@ function makeWay({ raft, outbox, leader, log }: OverlapParts, nowMs: number): vo
     {},
     'the disk of this leader has not answered for longer than an election timeout: a faster member takes over',
   )
-  outbox.send(raft.abdicate(), nowMs)
+  outbox.send(raft.transferAndStepDown(), nowMs)
   leader.change({ role: 'follower', term: raft.term, leader: undefined }, nowMs)
 }

@@ -24,7 +24,7 @@ export interface DiskWrite extends LogWrite {
 }
 
 export interface TurnWriterParts {
-  readonly raft: Pick<Raft, 'heldIndex' | 'compact'>
+  readonly raft: Pick<Raft, 'retainAfterIndex' | 'compact'>
   readonly store: StateMachine
   readonly members: Members
   readonly keeper: LogRetention
@@ -80,7 +80,7 @@ export class TurnWriter {
 
   #trim(facts: FactChanges): void {
     const { raft, keeper, checkpoints, isDiskShort } = this.#parts
-    const dueIndex = keeper.trimTo(raft.heldIndex, checkpoints.savedIndex, isDiskShort?.())
+    const dueIndex = keeper.trimTo(raft.retainAfterIndex, checkpoints.savedIndex, isDiskShort?.())
     // After damage the log goes as far as it can, since it may be damaged too.
     const index = Math.max(dueIndex ?? 0, checkpoints.wholeIndex)
     if (index <= this.#startIndex) return

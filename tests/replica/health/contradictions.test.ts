@@ -1,6 +1,6 @@
 /** A member that contradicts this one about what is committed: what the operator is told. */
 import { expect, test } from 'vitest'
-import type { Contradiction } from '../../../src/raft/raft.ts'
+import type { LogConflict } from '../../../src/raft/raft.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { Contradictions } from '../../../src/replica/health/contradictions.ts'
 import { makeReplica, SILENT, turns } from '../builders.ts'
@@ -49,7 +49,7 @@ test.each([
   const alarms = new Alarms(SILENT)
   const member = { id: 'b2', name: 'b', peerURLs: [], clientURLs: [] }
   const contradictions = new Contradictions(alarms, { get: () => member })
-  const found = { kind, member: 'b2', term: 4, index: 7 } as unknown as Contradiction
+  const found = { kind, member: 'b2', term: 4, index: 7 } as unknown as LogConflict
   contradictions.note(found)
   expect(alarms.list()[0]?.text).toContain(words)
   expect(alarms.list()[0]?.text).toContain('add it again')

@@ -23,7 +23,7 @@ function makeApplier(appliedTerm = 0) {
     id: ME,
     restored: { membership: { voters: [ME], learners: [] } },
     roster: loneRoster('f1', ME, 'd1'),
-    raft: { applyMembership: () => ({ voters: [ME], learners: [memberId('b2')] }), leave: () => {} },
+    raft: { applyMembership: () => ({ voters: [ME], learners: [memberId('b2')] }), markDemoted: () => {} },
     store,
     transport: { setRemotes: () => {} },
     stats: { keepOnly: () => {} },
