@@ -1,10 +1,8 @@
 /**
- * The public v2 contract: JSON shapes and numeric error codes.
- *
- * Owns: names, numbers, messages and statuses of the API. No logic.
+ * The public v2 API contract: JSON shapes, numeric error codes, their messages and HTTP statuses. This file has no logic.
  */
 
-/** Error codes of the key space that this server can send; 205 to 208 are of 0.4's locks alone. Codes are API and are never reused. */
+/** Error codes of the keys API. Only the lock module of etcd 0.4 uses 205 to 208. Codes are part of the API and are never reused. */
 export const ErrorCode = {
   keyNotFound: 100,
   compareFailed: 101,
@@ -28,23 +26,26 @@ export const ErrorCode = {
   raftInternal: 300,
   leaderElection: 301,
   eventIndexCleared: 401,
-  /** Only from members of 1.3.0, and only under `/muster/v1/`. */
+  /** Sent only by members that run 1.3.0, and only under `/muster/v1/`. */
   upgradeRequired: 600,
 } as const
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode]
 
-/** `/muster/v1/index` takes the store index so far and no further: what is left of a safe integer are steps for centuries. */
+/** The highest store index that `/muster/v1/index` can set. The safe integers above it last for centuries of writes. */
 export const ADVANCED_INDEX_MAX = 2 ** 52
 
-/** What one transaction may hold. */
+/** Size limits of one transaction. */
 export const TRANSACTION_LIMITS = {
   changesMax: 10_000,
   conditionsMax: 10_000,
-  /** Conditions with `unchangedSince`. Members of 1.3.0 look at all keys below the directory of each. */
+  /** Conditions with `unchangedSince`. For each one, a member that runs 1.3.0 scans all keys below the directory. */
   unchangedMax: 16,
-  /** Different directories on the ways to the keys of its changes. Each may have to be made. */
+  /** Distinct ancestor directories of the changed keys. Each may have to be created. */
   directoriesMax: 30_000,
-  /** Of the values that it refreshes, each as often as it does. The answer repeats them, and the next checkpoint writes them in one batch. */
+  /**
+   * Total size of the refreshed values, counted once per refresh. The response repeats them, and the next checkpoint writes them in one
+   * batch.
+   */
   refreshedBytesMax: 32 * 1024 * 1024,
   noteCharsMax: 1024,
 } as const
@@ -55,7 +56,7 @@ export const RENEWED_KEYS_MAX = 10_000
 /** Keys that one stream of events may watch. */
 export const STREAM_KEYS_MAX = 1000
 
-/** In the cause of error 300: the member would deny the request, but may not have the latest users, roles and tokens. */
+/** Appears in the cause of error 300 when the member would deny the request, but may not have the latest users, roles and tokens. */
 export const ACCESS_UNCONFIRMED = 'MUSTER_ACCESS_UNCONFIRMED'
 
 /** Message and HTTP status of each code. */
@@ -85,7 +86,7 @@ export const ERRORS: Readonly<Record<ErrorCode, { readonly status: number; reado
   600: { status: 409, message: 'A member has to be upgraded first' },
 }
 
-/** What a watcher or a writer reads in `action`. The order is the order of counters nowhere; add at the end. */
+/** The `action` field of a response or watch event. The order has no meaning for the counters. Add new actions at the end. */
 export type Action = 'get' | 'set' | 'create' | 'update' | 'compareAndSwap' | 'delete' | 'compareAndDelete' | 'expire'
 
 /** A member as `/v2/members` shows it. */
@@ -116,14 +117,14 @@ export interface StoreStatsJson {
   watchers: number
 }
 
-/** One address that asks a member. */
+/** Request counts of one client address. */
 export interface ClientJson {
   readonly address: string
-  /** The last user who logged in from there. */
+  /** The last user who logged in from this address. */
   user?: string
   requests: number
   refused: number
-  /** The last limit that refused it. */
+  /** The limit that most recently rejected a request from this address. */
   limit?: string
 }
 
@@ -135,7 +136,7 @@ export interface ClientsJson {
   readonly refused: readonly ClientJson[]
 }
 
-/** What every token looks like. Secret scanners can search for it. */
+/** The format of every token. Secret scanners can search for it. */
 export const TOKEN_PATTERN = /^muster_[0-9a-f]{48}$/
 
 /** A token, as `/muster/v1/tokens` lists it. Times are RFC 3339. */
@@ -144,7 +145,7 @@ export interface TokenJson {
   readonly id: string
   readonly user: string
   readonly created: string
-  /** Missing: never. */
+  /** Absent if the token never expires. */
   readonly expiration?: string | undefined
   readonly note?: string | undefined
 }
@@ -156,7 +157,7 @@ export const BUILT_IN_ROLES = {
   discovery: 'muster:discovery',
 } as const
 
-/** The users and roles that `/muster/v1/access` is asked for. */
+/** The desired users and roles, as sent to `/muster/v1/access`. */
 export interface AccessJson {
   readonly users: readonly { readonly user: string; readonly roles: readonly string[] }[]
   readonly roles: readonly {
@@ -166,15 +167,15 @@ export interface AccessJson {
   }[]
 }
 
-/** What happens to one user, role or token, or to the flag. */
+/** A change to one user, role or token, or to whether authentication is enabled. */
 export interface AccessChangeJson {
   readonly kind: 'user' | 'role' | 'token' | 'authentication'
   readonly name: string
   readonly action: 'added' | 'changed' | 'removed'
-  /** What it gains and loses, such as `role shop` or `read /config/*`. Never a secret. */
+  /** Roles and permissions that are granted (`gains`) or revoked (`losses`), such as `role shop` or `read /config/*`. Never a secret. */
   readonly gains: readonly string[]
   readonly losses: readonly string[]
 }
 
-/** Has a key for each member that runs with `--allow-downgrade`, or was removed while it did. */
+/** This directory has a key for each member that runs with `--allow-downgrade`, or was removed while it did. */
 export const DOWNGRADE_HOLDS = '/_muster_allow_downgrade'

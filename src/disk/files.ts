@@ -5,7 +5,7 @@
  * the simulator keeps no more than them. Paths begin in the folder of the storage, and use slashes.
  */
 import type { Damage, StoreError } from '../store/errors.ts'
-import type { TakeRows } from '../store/saving/row-block.ts'
+import type { RowsVisitor } from '../store/saving/row-block.ts'
 import type { Room } from './usage.ts'
 
 export interface Range {
@@ -75,7 +75,7 @@ export interface Files {
    *
    * @returns what is wrong with its files, if the rows could be read all the same. They may then be those of an earlier batch.
    */
-  readTable(folder: string, take: TakeRows, pace?: Pace): Promise<Damage | undefined>
+  readTable(folder: string, take: RowsVisitor, pace?: Pace): Promise<Damage | undefined>
   /**
    * Makes a table, synced.
    *

@@ -40,7 +40,7 @@ export async function readSavedState(
   const { head } = checkpoint
   const blocks = checkpoint.blocks.filter(({ isThinned }) => isThinned !== true)
   const raft = raftStateOf(files, log, generation, checkpoint)
-  for (const { runs, bytes } of blocks) rebuilder.noteEvents(runs, bytes)
+  for (const { runs, bytes } of blocks) rebuilder.addStoredEvents(runs, bytes)
   const recent = await readRecent(history, blocks, options.history ?? HISTORY_LIMITS_DEFAULT)
   return { ...checkpoint, generation, raft, store: rebuilder.finish(head.marks, recent) }
 }

@@ -137,7 +137,7 @@ export class Storage implements Disk, HistoryReader {
       await this.#spare.waitIfShort()
       // A snapshot has taken its place.
       if (generation !== this.#current) return true
-      if (checkpoint.isWhole) return this.#rewrite(generation, checkpoint)
+      if (checkpoint.isFull) return this.#rewrite(generation, checkpoint)
       this.#referrals.choose(checkpoint.blocks, checkpoint.marks.clearedTo)
       await this.#addBlocks(generation, checkpoint, this.#referrals)
       await this.#unlessDamaged(generation, async () => {

@@ -8,7 +8,7 @@
 import type { MemberJson, StoreStatsJson } from '../api.ts'
 import type { AuthSource } from '../auth/ports.ts'
 import type { Command, Fence, Renewal } from '../store/commands/command.ts'
-import type { Failure, Outcome } from '../store/commands/outcome.ts'
+import type { CommandFailure, Outcome } from '../store/commands/outcome.ts'
 import type { Event } from '../store/events/event.ts'
 import type { AuthTable } from '../store/tree/auth-table.ts'
 import type { Keyspace } from '../store/tree/keyspace.ts'
@@ -43,7 +43,7 @@ export interface Renewed {
 }
 
 /** What a renewal ends in. The only failure is error 110, from its fence. */
-export type RenewAnswer = Renewed | Failure | Refusal
+export type RenewAnswer = Renewed | CommandFailure | Refusal
 
 /** The store as routes see it. The objects may be replaced when a snapshot is installed: never keep them. */
 export interface StoreView {

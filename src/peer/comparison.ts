@@ -26,7 +26,7 @@ export interface TreeDigest {
   readonly index: number
   /** SHA-256, hex. */
   readonly digest: string
-  /** Sums on the way, for finding where two trees part (`store/checksums/landmarks.ts`). */
+  /** Sums on the way, for finding where two trees part (`store/checksums/checksum-samples.ts`). */
   readonly spacing: number
   readonly sums: readonly number[]
 }

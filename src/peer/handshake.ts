@@ -3,7 +3,7 @@
  *
  * Owns: header names, protocol versions, the comparison, the JSON of a refusal. Leaves to others: sockets and membership.
  *
- * Protocol versions match the levels of a cluster (`store/commands/level.ts`), and all have the frames of `codec.ts`. A member offers none
+ * Protocol versions match the levels of a cluster (`store/commands/feature-level.ts`), and all have the frames of `codec.ts`. A member offers none
  * below its cluster's level.
  */
 import type { IncomingHttpHeaders } from 'node:http'

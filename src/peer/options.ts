@@ -26,7 +26,7 @@ export interface PeerIdentity {
   readonly movedTo?: readonly string[]
   /** Read for each handshake. */
   readonly roster: RosterData
-  /** The level of the cluster (`store/commands/level.ts`), and the highest that we agree to. Read for each handshake. */
+  /** The level of the cluster (`store/commands/feature-level.ts`), and the highest that we agree to. Read for each handshake. */
   readonly levels: { readonly inUse: number; readonly agreed: number }
 }
 

@@ -6,7 +6,7 @@
  */
 import type { Entry, HardState, MemberId, Membership, SnapshotMeta } from '../raft/types.ts'
 import type { BackwardReader, HistoryReader, RowSink } from '../store/ports.ts'
-import type { Cut } from '../store/saving/cut.ts'
+import type { CheckpointData } from '../store/saving/state-capture.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import type { RosterData } from './membership/roster.ts'
 import type { StepList } from './saving/index-steps.ts'
@@ -65,7 +65,7 @@ export interface LogWrite {
   readonly startsAnew?: boolean
 }
 
-export interface Checkpoint extends Cut {
+export interface Checkpoint extends CheckpointData {
   readonly membership: Membership
 }
 

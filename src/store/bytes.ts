@@ -1,21 +1,20 @@
 /**
- * Building and reading the binary forms of rows, commands and snapshots.
+ * A writer and a bounds-checked reader for the binary encodings of rows, commands and snapshots.
  *
- * Owns: numbers, strings and byte strings in a buffer, with bounds checked on reading. Leaves to others: what they
- * mean. Integers are big-endian; numbers that may exceed 32 bits are IEEE doubles, exact for safe integers.
+ * Integers are big-endian. Numbers that may exceed 32 bits are IEEE doubles, which are exact for safe integers.
  */
 import { StoreError } from './errors.ts'
 
 const BLOCK_BYTES = 64 * 1024
-/** A block that one long value has made larger is not used again. The writer, and each short piece after it, would keep it alive. */
+/** A block that grew beyond this for one long value is not reused, because the writer and every later short record would keep it alive. */
 const KEPT_BYTES_MAX = 1024 * 1024
 const MEASURED_CHARS_MIN = 4 * 1024
-/** Where eight bytes become a number. */
+/** Scratch space for converting eight bytes to a number. */
 const DOUBLE = new DataView(new ArrayBuffer(8))
 
 /**
- * Builds byte strings one after the other in shared blocks, so that a turn of many small rows costs few allocations.
- * A finished piece is never written to again, unless its owner says so (`rewind`).
+ * Builds consecutive records in shared blocks, so that many small rows cost few allocations. A finished record is never overwritten, unless
+ * the caller calls `rewind`.
  */
 export class ByteWriter {
   #block = Buffer.allocUnsafeSlow(BLOCK_BYTES)
@@ -61,7 +60,7 @@ export class ByteWriter {
     this.#end += 4 + written
   }
 
-  /** UTF-8 without a length; the end of the piece is its end. */
+  /** UTF-8 without a length prefix. It must be the last field of the record. */
   text(value: string): void {
     this.#reserve(utf8BytesMax(value))
     this.#end += this.#block.write(value, this.#end)
@@ -73,20 +72,20 @@ export class ByteWriter {
     this.#end += value.length
   }
 
-  /** Length of the piece under construction. */
+  /** The length of the record under construction. */
   get length(): number {
     return this.#end - this.#start
   }
 
-  /** Ends the piece and hands it over; the next call begins another. */
+  /** Returns the current record, and begins a new one. */
   finish(): Buffer {
-    const piece = this.#block.subarray(this.#start, this.#end)
+    const bytes = this.#block.subarray(this.#start, this.#end)
     this.#start = this.#end
     if (this.#block.length > KEPT_BYTES_MAX) this.#moveTo(BLOCK_BYTES)
-    return piece
+    return bytes
   }
 
-  /** Uses the block again from its start. Only for a caller that needs none of the finished pieces any more. */
+  /** Reuses the block from its start. The caller must no longer need any finished record. */
   rewind(): void {
     this.#start = 0
     this.#end = 0
@@ -96,18 +95,20 @@ export class ByteWriter {
     if (this.#end + bytes > this.#block.length) this.#moveTo(Math.max(BLOCK_BYTES, (this.length + bytes) * 2))
   }
 
-  /** Goes on in a fresh block, to which the unfinished piece moves. */
+  /** Allocates a new block, and moves the unfinished record into it. */
   #moveTo(blockBytes: number): void {
-    const begun = this.#block.subarray(this.#start, this.#end)
+    const unfinished = this.#block.subarray(this.#start, this.#end)
     this.#block = Buffer.allocUnsafeSlow(blockBytes)
     this.#view = new DataView(this.#block.buffer, this.#block.byteOffset, this.#block.length)
-    this.#block.set(begun, 0)
+    this.#block.set(unfinished, 0)
     this.#start = 0
-    this.#end = begun.length
+    this.#end = unfinished.length
   }
 }
 
-/** How many bytes a string may take: at most three for each of its characters. Long ones are measured, which costs less than the room. */
+/**
+ * An upper bound for a string's UTF-8 length: three bytes per character. Long strings are measured, which is cheaper than over-allocating.
+ */
 function utf8BytesMax(value: string): number {
   return value.length < MEASURED_CHARS_MIN ? value.length * 3 : Buffer.byteLength(value)
 }
@@ -138,7 +139,7 @@ export class ByteReader {
 
   f64(): number {
     const value = f64At(this.#bytes, this.#take(8))
-    // The same number, but V8 stores it in place. As a double, it would give each index of each node an object of its own.
+    // Returns a small integer, which V8 stores inline. As a double, each index of each node would be a separate heap object.
     return Object.is(value | 0, value) ? value | 0 : value
   }
 
@@ -171,35 +172,35 @@ export class ByteReader {
 
   /** Checks that nothing is left over. */
   end(): void {
-    if (this.remaining !== 0) throw damaged(`${this.remaining} bytes too many`)
+    if (this.remaining !== 0) throw damagedDataError(`${this.remaining} bytes too many`)
   }
 
   #take(bytes: number): number {
     const at = this.#at
-    if (at + bytes > this.#end) throw damaged('cut short')
+    if (at + bytes > this.#end) throw damagedDataError('cut short')
     this.#at = at + bytes
     return at
   }
 }
 
-/** The caller knows that the bytes are there. Buffer's own readers check their arguments, which is slow until V8 has optimized them. */
+/** Reads without a bounds check. Buffer's own readers validate their arguments, which is slow until V8 has optimized them. */
 export function int32At(bytes: Uint8Array, at: number): number {
   const high = ((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16)
   return high | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number)
 }
 
-/** As `int32At`. */
+/** Reads a double without a bounds check, like `int32At`. */
 export function f64At(bytes: Uint8Array, at: number): number {
   DOUBLE.setInt32(0, int32At(bytes, at))
   DOUBLE.setInt32(4, int32At(bytes, at + 4))
   return DOUBLE.getFloat64(0)
 }
 
-/** UTF-8 is the default, and naming it costs a lookup. */
+/** Passes no encoding, because UTF-8 is the default and naming it costs a lookup. */
 export function utf8At(bytes: Buffer, from: number, to: number): string {
   return bytes.toString(undefined, from, to)
 }
 
-function damaged(how: string): StoreError {
-  return new StoreError('MUSTER_DATA_DAMAGED', `cannot read stored data: ${how}`)
+function damagedDataError(reason: string): StoreError {
+  return new StoreError('MUSTER_DATA_DAMAGED', `cannot read stored data: ${reason}`)
 }

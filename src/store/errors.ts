@@ -1,7 +1,6 @@
 /**
- * Conditions of the store's surroundings: disk, data directory, snapshots, data of a newer release.
- *
- * Owns: the codes, which are API, and the class that carries them. Messages are for people and may change.
+ * Errors of the disk, the data directory and snapshots, and for data of a newer release. The codes are part of the API, but messages may
+ * change.
  */
 
 /** Every code of a StoreError. Never reused. */
@@ -16,24 +15,24 @@ export type StoreErrorCode =
   | 'MUSTER_DATA_FORMAT_NEWER'
   /** An entry or row is of a kind that only a newer release knows. */
   | 'MUSTER_COMMAND_UNKNOWN'
-  /** The disk refused a read or a write. The process ends. */
+  /** A read or write failed. The process exits. */
   | 'MUSTER_DISK_FAILED'
   /** Rows on disk do not decode: damaged, or not ours. */
   | 'MUSTER_DATA_DAMAGED'
   /** A snapshot was cut short, damaged or abandoned. Nothing of it was kept. */
   | 'MUSTER_SNAPSHOT_BROKEN'
 
-/** What was found damaged: three pieces for a sentence. */
+/** Describes damaged data, in three parts of an error message. */
 export interface Damage {
-  /** The file, from the data directory on: `db/000005.log`. `db` where no single file is to blame. */
+  /** The file's path within the data directory, such as `db/000005.log`. Just `db` if no single file is at fault. */
   readonly file: string
-  /** What is wrong with it. */
+  /** A description of the damage. */
   readonly what: string
-  /** What a member that went on would not know, or know wrongly. */
+  /** The data that would be missing or wrong if the member continued. */
   readonly missing: string
 }
 
-/** A condition: the world got in the way. */
+/** An operational failure of the storage, as opposed to a bug. */
 export class StoreError extends Error {
   override readonly name = 'StoreError'
   readonly code: StoreErrorCode

@@ -1,19 +1,17 @@
 /**
- * The limits of one store, with their defaults.
- *
- * Owns: names, units and defaults. Leaves to others: flags (config), what happens at each limit (where it is used).
+ * The options and limits of a store, with their defaults.
  */
 import type { HistoryReader } from './ports.ts'
 
-/** How many events are kept for watchers that look back. All four bounds hold at once. */
+/** How many events are kept for watches that start at a past index. All four limits apply at once. */
 export interface HistoryLimits {
-  /** Events that can be looked back to, exact by count. 1,000 gives etcd's window. */
+  /** The exact number of past events that watchers can read. 1,000 gives etcd's window. */
   readonly eventsMax: number
-  /** Bytes of the events on disk, with their values; the oldest blocks go, whole. */
+  /** Bytes of the events on disk, with their values. The oldest blocks are dropped whole. */
   readonly eventsBytesMax: number
   /** Events kept in memory as well. */
   readonly memoryEventsMax: number
-  /** Rough bytes of those. */
+  /** The approximate size of the events in memory. */
   readonly memoryBytesMax: number
 }
 
@@ -24,32 +22,32 @@ export const HISTORY_LIMITS_DEFAULT: HistoryLimits = {
   memoryBytesMax: 8 * 1024 * 1024,
 }
 
-/** Of the changes that people can read and take back (`isKept`). Those in the window of the watchers count too. */
-export interface KeptBounds {
+/** Limits for the changes that users can list and revert (`isRetained`). Those still in the watch window count too. */
+export interface RetentionBounds {
   readonly eventsMax: number
   readonly bytesMax: number
 }
 
-/** Half of the default window. So while most writes are of this kind, none has to be copied when it leaves the window. */
-export function keptBoundsOf({ eventsBytesMax }: HistoryLimits): KeptBounds {
+/** Half of the default window. So while most writes are retained ones, none has to be copied when it leaves the window. */
+export function retentionBoundsOf({ eventsBytesMax }: HistoryLimits): RetentionBounds {
   return { eventsMax: HISTORY_LIMITS_DEFAULT.eventsMax / 2, bytesMax: eventsBytesMax / 2 }
 }
 
-/** Watchers at once, when nothing else is said. */
+/** The default limit on concurrent watchers. */
 export const WATCHERS_MAX_DEFAULT = 100_000
 
 export interface StoreOptions {
   /** Default `HISTORY_LIMITS_DEFAULT`. */
   readonly history?: HistoryLimits
-  /** Watchers at once; one more is refused. Default `WATCHERS_MAX_DEFAULT`. */
+  /** The limit on concurrent watchers. Default `WATCHERS_MAX_DEFAULT`. */
   readonly watchersMax?: number
-  /** Reads events that are on disk only. Without one, watchers can look back as far as memory goes. */
+  /** Reads events that are only on disk. Without it, watchers can read only the events in memory. */
   readonly historyReader?: HistoryReader | undefined
   /**
-   * Calls `act` once, in the next pass of the loop: watchers that catch up share passes with everybody else. Default
-   * `setImmediate`; the simulator has a loop of its own.
+   * Calls `callback` once, in the next event loop pass, so that watchers that catch up do not block other work. Defaults to `setImmediate`.
+   * The simulator has its own loop.
    */
-  readonly nextPass?: (act: () => void) => void
-  /** Asked while a snapshot arrives, with the memory that its nodes take so far. False gives the snapshot up. Default: all fit. */
+  readonly nextPass?: (callback: () => void) => void
+  /** Called while a snapshot arrives, with the memory that its nodes take so far. Returning false aborts it. By default all are accepted. */
   readonly admitSnapshot?: (bytes: number) => boolean
 }

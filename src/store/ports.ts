@@ -1,8 +1,6 @@
 /**
- * What the store needs of a disk. Types only.
- *
- * Owns: reading events that are no longer in memory, and taking rows as they arrive. Leaves to others: the log and checkpoints
- * (replica/disk.ts), the files (disk/).
+ * The interfaces through which the store reads past events from disk, and saves incoming rows. `disk/` implements them. The log and
+ * checkpoints are in `replica/disk.ts`.
  */
 import type { Event } from './events/event.ts'
 import type { StateRow } from './saving/rows.ts'
@@ -32,6 +30,6 @@ export interface BackwardReader {
 
 /** Keeps the rows of a state that is arriving. */
 export interface RowSink {
-  /** Rows of nodes and of events, the latter in order. @throws StoreError when the disk fails. */
+  /** Saves node rows and event rows. Event rows come in order. @throws StoreError when the disk fails. */
   add(rows: readonly StateRow[]): Promise<void>
 }

@@ -1,17 +1,15 @@
 /**
- * apply(entry, command) → outcome, events. The only thing that changes state.
+ * The replicated state machine. Only its `apply` changes the store, and produces outcomes and events. It also captures the state for
+ * checkpoints and snapshots, and installs snapshots.
  *
- * Owns: the order of what applying does, the marks, cuts and images, replacing the whole state by a snapshot's.
- * Leaves to others: what each command means (key-writes, members, auth-table, level), the log, the disk.
- *
- * Deterministic: members that applied the same entries have equal trees, indexes, clocks and counters of writes.
+ * It is deterministic: members that applied the same entries have equal trees, indexes, clocks and write counters.
  */
 
 import assert from 'node:assert'
 import { ErrorCode, type StoreStatsJson } from '../api.ts'
-import { AwaitedIndex, type Reached } from './checksums/awaited-index.ts'
+import { AwaitedIndex, type OnIndexReached } from './checksums/awaited-index.ts'
+import type { ChecksumSamples } from './checksums/checksum-samples.ts'
 import { digestSteps, digestTree } from './checksums/digest.ts'
-import type { Landmarks } from './checksums/landmarks.ts'
 import type {
   AccessCommand,
   AdvanceIndexCommand,
@@ -20,21 +18,21 @@ import type {
   PutMemberCommand,
   SkipIndexCommand,
 } from './commands/command.ts'
+import { FeatureLevel, levelOf, raiseLevel } from './commands/feature-level.ts'
 import { isFencedOff, passesFence } from './commands/fence.ts'
-import { Level, levelOf, raiseLevel } from './commands/level.ts'
 import type { Outcome, Success } from './commands/outcome.ts'
-import { type Event, keptBefore, makeEvent } from './events/event.ts'
+import { type Event, makeEvent, retainedBefore } from './events/event.ts'
 import { EventWindow, lastIndexOf } from './events/event-blocks.ts'
-import { History } from './events/history.ts'
+import { EventHistory } from './events/history.ts'
 import { type Purge, withoutPurged } from './events/purges.ts'
 import { UnsavedEvents } from './events/unsaved-events.ts'
-import { HISTORY_LIMITS_DEFAULT, type KeptBounds, keptBoundsOf, type StoreOptions } from './options.ts'
-import { type Cut, type Image, takeNodes } from './saving/cut.ts'
-import { type Counters, type Marks, zeroMarks } from './saving/rows.ts'
+import { HISTORY_LIMITS_DEFAULT, type RetentionBounds, retentionBoundsOf, type StoreOptions } from './options.ts'
+import { type Counters, emptyStateMetadata, type StateMetadata } from './saving/rows.ts'
+import { type CheckpointData, captureNodes, type StateImage } from './saving/state-capture.ts'
 import { AuthTable, putAuth } from './tree/auth-table.ts'
 import { gapBefore } from './tree/index-gaps.ts'
 import { Keyspace } from './tree/keyspace.ts'
-import { MemberList, putMember, removeMember } from './tree/members.ts'
+import { putMember, removeMember, StoredMemberList } from './tree/members.ts'
 import { type Node, viewNode } from './tree/node.ts'
 import { ROOT } from './tree/path.ts'
 import { WatchHub } from './watches/watch.ts'
@@ -42,7 +40,7 @@ import { statsJson } from './writes/counters.ts'
 import { KeyWrites } from './writes/key-writes.ts'
 import { renew } from './writes/renew.ts'
 
-/** What applying needs to know of an entry. */
+/** The fields of a log entry that `apply` needs. */
 export interface AppliedEntry {
   readonly index: number
   readonly term: number
@@ -51,74 +49,74 @@ export interface AppliedEntry {
 }
 
 /** Everything that a snapshot replaces. */
-export interface State {
+export interface StoreState {
   readonly tree: Keyspace
-  readonly history: History
+  readonly history: EventHistory
   readonly eventWindow: EventWindow
-  readonly marks: Marks
+  readonly marks: StateMetadata
 }
 
-/** Hears of changes while they are applied, those of hidden keys too. Must be quick, and write nothing. */
+/** Is notified of changes while they are applied, including those of hidden keys. Its methods must be fast, and must not write. */
 export interface StoreObserver {
-  /** @param removed The node that the event took away, if that may have been a directory. */
-  happened(event: Event, removed: Node | undefined): void
-  rightsChanged(): void
+  /** @param removed The node that the event removed, if it may have been a directory. */
+  onEvent(event: Event, removed: Node | undefined): void
+  onAuthChanged(): void
   /** A snapshot was installed: anything may differ. */
-  replaced(): void
+  onSnapshotInstalled(): void
 }
 
-/** Orphans swept in one step (keyspace.ts), so that removing a huge directory stalls nothing. */
+/** Descendants of removed directories that are swept in one step (keyspace.ts), so that removing a huge directory does not block. */
 const SWEPT_MAX = 5000
 
 /** The state of one replica. One object for its whole life. */
 export class StateMachine {
   readonly watchers: WatchHub
-  readonly members = new MemberList(() => this.#tree)
-  /** Users, roles, and whether requests are judged by them. */
+  readonly members = new StoredMemberList(() => this.#tree)
+  /** Users, roles, and whether authentication is enabled. */
   readonly auth: AuthTable
   readonly observers = new Set<StoreObserver>()
   #tree: Keyspace
-  #history: History
+  #history: EventHistory
   #eventWindow: EventWindow
   #appliedIndex: number
   #appliedTerm: number
   #clockMs: number
   #counters: Counters
   #level: number
-  readonly #keptBounds: KeptBounds
+  readonly #retentionBounds: RetentionBounds
   #unsaved = new UnsavedEvents()
   #purges: readonly Purge[] = []
   #purgeCount = 0
   readonly #awaited = new AwaitedIndex()
 
   /** @param state What was read from rows; without it the store is empty. */
-  constructor(options: StoreOptions = {}, state?: State) {
+  constructor(options: StoreOptions = {}, state?: StoreState) {
     const limits = options.history ?? HISTORY_LIMITS_DEFAULT
-    const marks = state?.marks ?? zeroMarks()
+    const marks = state?.marks ?? emptyStateMetadata()
     this.#tree = state?.tree ?? new Keyspace()
-    this.#history = state?.history ?? new History(limits, marks.clearedTo)
+    this.#history = state?.history ?? new EventHistory(limits, marks.clearedTo)
     this.#eventWindow = state?.eventWindow ?? new EventWindow(limits.eventsBytesMax)
     this.#appliedIndex = marks.appliedIndex
     this.#appliedTerm = marks.appliedTerm
     this.#clockMs = marks.stampMs
     this.#counters = marks.counters
     this.#level = levelOf(this.#tree)
-    this.#keptBounds = keptBoundsOf(limits)
+    this.#retentionBounds = retentionBoundsOf(limits)
     this.auth = new AuthTable(() => this.#tree)
     this.watchers = new WatchHub(this, options)
   }
 
-  /** The read side: get, find. Do not write to it. Another object after `install`. */
+  /** The tree, for reading only. `install` replaces the object. */
   get tree(): Keyspace {
     return this.#tree
   }
 
-  /** Recent events. Another object after `install`. */
-  get history(): History {
+  /** The recent events. `install` replaces the object. */
+  get history(): EventHistory {
     return this.#history
   }
 
-  /** What clients see as `X-Etcd-Index`. */
+  /** The index that clients see as `X-Etcd-Index`. */
   get storeIndex(): number {
     return this.#tree.storeIndex
   }
@@ -128,7 +126,7 @@ export class StateMachine {
     return this.#clockMs
   }
 
-  /** Which commands may be proposed (`level.ts`). */
+  /** The feature level, which determines the commands that may be proposed (`feature-level.ts`). */
   get level(): number {
     return this.#level
   }
@@ -143,12 +141,12 @@ export class StateMachine {
     return this.#appliedTerm
   }
 
-  /** Those whose events may still be among the unsaved ones, or on the disk. Whoever reads either leaves them out. */
+  /** Purges whose events may still be unsaved or on disk. Readers of those events must filter them out. */
   get purges(): readonly Purge[] {
     return this.#purges
   }
 
-  /** How many this process has applied. */
+  /** How many purges this process has applied. */
   get purgeCount(): number {
     return this.#purgeCount
   }
@@ -158,8 +156,8 @@ export class StateMachine {
     return statsJson(this.#counters, this.watchers.count)
   }
 
-  /** Where this state stands. The counters are the live ones. */
-  get marks(): Marks {
+  /** The state's indexes, clock and counters. The counters are not copied. */
+  get marks(): StateMetadata {
     return {
       appliedIndex: this.#appliedIndex,
       appliedTerm: this.#appliedTerm,
@@ -171,11 +169,11 @@ export class StateMachine {
   }
 
   /**
-   * Applies an entry. Entries come once each, in order. Never fails: a refusal is an outcome.
+   * Applies an entry. Each entry comes once, in order. It never throws: a rejected command is an outcome.
    *
-   * @param command Undefined for an entry that asks nothing of the store: only the marks move. Its strings must be its
-   *   own (as `decodeCommand` makes them), for they are kept.
-   * @returns What the client is told; undefined when no client waits for such a command.
+   * @param command Undefined for an entry without a command, which only advances the index, term and clock. Its strings are retained, so
+   * they must not be slices of larger ones (`decodeCommand` makes copies).
+   * @returns The outcome for the client, or undefined if no client waits for such a command.
    */
   apply(entry: AppliedEntry, command: Command | undefined): Outcome | undefined {
     assert(entry.index > this.#appliedIndex, 'entries are applied once, in order')
@@ -183,28 +181,31 @@ export class StateMachine {
     this.#appliedIndex = entry.index
     this.#appliedTerm = entry.term
     this.#clockMs = entry.stampMs
-    const outcome = command === undefined ? undefined : this.#carryOut(command, entry.term)
+    const outcome = command === undefined ? undefined : this.#execute(command, entry.term)
     this.#awaited.applied(this.#appliedIndex)
     return outcome
   }
 
-  /** Calls `reached` once, when the entry at `index` is applied and the next one is not: now, if that is so. @returns Ends the waiting. */
-  atIndex(index: number, reached: Reached): () => void {
-    return this.#awaited.wait(index, reached, this.#appliedIndex)
+  /**
+   * Calls `onReached` once, when exactly the entries up to `index` are applied, which may be now. @returns A function that cancels the
+   * wait.
+   */
+  atIndex(index: number, onReached: OnIndexReached): () => void {
+    return this.#awaited.wait(index, onReached, this.#appliedIndex)
   }
 
-  /** Notes the first members of a new cluster, before any entry. Each member begins with the same list. */
-  found(members: readonly PutMemberCommand[]): void {
+  /** Records the initial members of a new cluster, before any entry. Each member begins with the same list. */
+  addInitialMembers(members: readonly PutMemberCommand[]): void {
     assert(this.#appliedIndex === 0 && this.storeIndex === 0, 'a cluster is founded once')
     for (const member of members) putMember(this.#tree, member)
     this.members.refresh()
   }
 
   /**
-   * When the next key falls due, on the replicated clock. Undefined: none has a TTL, or so much of removed directories has
-   * still to be swept that it is not known yet: ask again next turn, there will be one (`sweeping`).
+   * When the next key expires, on the replicated clock. Undefined if no key has a TTL, or if unswept descendants of removed directories
+   * hide the deadline. In that case `sweeping` causes another iteration, in which the caller can retry.
    *
-   * @param untilMs A time after this may be too early. It spares the sorting of keys that will be renewed before.
+   * @param untilMs A result after this time is only a lower bound. That avoids sorting keys that will be renewed before then.
    */
   nextDeadlineMs(untilMs = Number.POSITIVE_INFINITY): number | undefined {
     const deadlineMs = this.#tree.nextDue(untilMs)?.deadlineMs
@@ -223,38 +224,41 @@ export class StateMachine {
     else this.#counters.getsFail += 1
   }
 
-  /** About how much memory came and went since the last cut. The next one frees it. */
+  /** The approximate memory of the nodes added and removed since the last checkpoint. The next checkpoint frees it. */
   get unsavedBytes(): number {
     return this.#tree.changedBytes
   }
 
-  /** What removed directories held is still being swept. A cut or an image would have to do all of that in one step. */
+  /** Whether descendants of removed directories are still being swept. Capturing the state would have to finish that in one step. */
   get sweeping(): boolean {
     return this.#tree.hasOrphans
   }
 
-  /** Sweeps a piece of it. */
+  /** Sweeps one batch of the descendants of removed directories. */
   sweep(): void {
     this.#tree.sweep(SWEPT_MAX)
   }
 
-  /** Takes what was applied since the last cut. @param isWhole With all nodes, for a checkpoint that begins anew. */
-  cut(isWhole = false): Cut {
+  /** Captures the changes since the last checkpoint. @param isFull Includes all nodes, for a checkpoint that is written from scratch. */
+  captureCheckpoint(isFull = false): CheckpointData {
     const history = this.#history
     const unsaved = this.#unsaved
     const purges = this.#purges
     const taken = unsaved.take()
     const added = this.#eventWindow.add(taken, history.clearedTo)
     history.clear(this.#eventWindow.trim(history.clearedTo))
-    const { marks, proof } = this.#settled()
+    const { marks, checksum } = this.#sweepAndSummarize()
     const changed = this.#tree.drainChanged()
-    const timed = this.#tree.drainTimed()
+    const timed = this.#tree.drainTtlNodes()
     const blocks = added.filter((block) => lastIndexOf(block) > marks.clearedTo)
     return {
-      ...{ marks, proof, isWhole, blocks, purges, keptBounds: this.#keptBounds },
-      changes: isWhole ? takeNodes(this.#tree) : changed,
-      timed: isWhole ? undefined : timed,
-      passed: withoutPurged(keptBefore(taken.events, blocks[0]?.events[0]?.index ?? marks.storeIndex + 1), purges),
+      ...{ marks, checksum, isFull, blocks, purges, retentionBounds: this.#retentionBounds },
+      changes: isFull ? captureNodes(this.#tree) : changed,
+      ttlNodes: isFull ? undefined : timed,
+      retainedEvents: withoutPurged(
+        retainedBefore(taken.events, blocks[0]?.events[0]?.index ?? marks.storeIndex + 1),
+        purges,
+      ),
       saved: () => {
         history.saved(marks.storeIndex)
         unsaved.saved(marks.storeIndex)
@@ -263,33 +267,33 @@ export class StateMachine {
     }
   }
 
-  /** Takes all of this moment that is in memory. */
-  image(): Image {
+  /** Captures the whole current in-memory state, for a snapshot. */
+  captureImage(): StateImage {
     const history = this.#history
     const lost = (index: number): void => history.clear(index)
-    const unsaved = this.#level >= Level.transactions ? this.#unsaved.all() : undefined
-    const settled = { ...this.#settled(), nodes: takeNodes(this.#tree), purges: this.purges }
-    return { ...settled, recent: history.inMemory(), recentFrom: history.memoryFrom, unsaved, lost }
+    const unsaved = this.#level >= FeatureLevel.transactions ? this.#unsaved.all() : undefined
+    const captured = { ...this.#sweepAndSummarize(), nodes: captureNodes(this.#tree), purges: this.purges }
+    return { ...captured, recent: history.inMemory(), recentFrom: history.memoryFrom, unsaved, reportLost: lost }
   }
 
-  /** The events that cannot be read from the disk yet, in order, also those that watchers can no longer look back to. */
+  /** The events that are not readable from disk yet, in order, including those that have left the watch window. */
   unsavedEvents(): readonly Event[] {
     return this.#unsaved.all()
   }
 
-  /** Of tree, members, store index and clock: equal on members at an equal applied index. Walks the whole tree. */
+  /** Hashes the tree, members, store index and clock. Members at the same applied index get the same digest. Walks the whole tree. */
   digest(): string {
     return digestTree(this.#tree, this.#clockMs)
   }
 
-  /** The same of this moment, in steps that hold nobody up; the last returns it. `landmarks` are filled on the way. */
-  digestSteps(landmarks?: Landmarks): Generator<void, string, void> {
-    return digestSteps(this.#tree, this.#clockMs, landmarks)
+  /** Computes the digest of the current state in short steps, of which the last returns it. It also fills `samples`. */
+  digestSteps(samples?: ChecksumSamples): Generator<void, string, void> {
+    return digestSteps(this.#tree, this.#clockMs, samples)
   }
 
   /**
-   * Becomes what `staged` is (a state rebuilt from a snapshot). Watchers stay, and look back for what they missed.
-   * What no cut has taken yet is forgotten.
+   * Replaces this state with `staged`, which was rebuilt from a snapshot. Watchers stay, and catch up on the events that they missed.
+   * Changes that no checkpoint has captured are discarded.
    */
   install(staged: StateMachine): void {
     assert(staged.#appliedIndex >= this.#appliedIndex, 'a snapshot does not lead back')
@@ -307,23 +311,23 @@ export class StateMachine {
     this.members.refresh()
     this.auth.refresh()
     this.watchers.resume(missedFrom)
-    for (const observer of this.observers) observer.replaced()
+    for (const observer of this.observers) observer.onSnapshotInstalled()
     this.#awaited.applied(this.#appliedIndex)
   }
 
-  #settled(): Pick<Cut, 'marks' | 'proof'> {
+  #sweepAndSummarize(): Pick<CheckpointData, 'marks' | 'checksum'> {
     this.#tree.sweep(Number.POSITIVE_INFINITY)
-    return { marks: { ...this.marks, counters: { ...this.#counters } }, proof: this.#tree.proof.data }
+    return { marks: { ...this.marks, counters: { ...this.#counters } }, checksum: this.#tree.checksum.data }
   }
 
-  #carryOut(command: Command, term: number): Outcome | undefined {
+  #execute(command: Command, term: number): Outcome | undefined {
     if (isFencedOff(this, command)) return this.#tree.fail(ErrorCode.unauthorized, 'Insufficient credentials')
     switch (command.kind) {
       case 'transaction':
         return this.#writes().transact(command)
       case 'renew': {
         const renewed = renew(this.#tree, this.#counters, command, this.#clockMs, (fence) => passesFence(this, fence))
-        return { ...this.#quietly(), ...renewed }
+        return { ...this.#silentSuccess(), ...renewed }
       }
       case 'expire':
         if (command.term === term) this.#writes().expire(command.by)
@@ -331,67 +335,67 @@ export class StateMachine {
       case 'raiseLevel':
         raiseLevel(this.#tree, command.to)
         this.#level = levelOf(this.#tree)
-        return this.#quietly()
+        return this.#silentSuccess()
       case 'putMember':
-        return this.#noted(putMember(this.#tree, command))
+        return this.#onMembersChanged(putMember(this.#tree, command))
       case 'removeMember':
-        return this.#noted(removeMember(this.#tree, command))
+        return this.#onMembersChanged(removeMember(this.#tree, command))
       case 'auth':
       case 'access':
-        return this.#authChanged(command)
+        return this.#applyAuth(command)
       case 'purge':
-        // A watcher that looked back over the gap would miss changes, so it is told to read anew.
+        // A watcher that read across the purged events would miss changes, so the history is cleared and it has to re-read.
         this.#history.clear(this.storeIndex)
         this.#purges = [...this.#purges, { path: command.key, index: this.storeIndex }]
         this.#purgeCount += 1
-        return this.#quietly()
+        return this.#silentSuccess()
       case 'advanceIndex':
       case 'skipIndex':
-        return this.#advanced(command)
+        return this.#advanceIndex(command)
       default:
         return this.#writes().change(command)
     }
   }
 
   #writes(): KeyWrites {
-    return new KeyWrites(this.#tree, this.#counters, this.#clockMs, this.#level, this.#happened)
+    return new KeyWrites(this.#tree, this.#counters, this.#clockMs, this.#level, this.#emitEvent)
   }
 
-  /** The member list changed. Whoever asked is answered; no watcher hears of it. */
-  #noted(node: Node): Outcome {
+  /** Refreshes the member list, and returns a success that watchers are not notified of. */
+  #onMembersChanged(node: Node): Outcome {
     this.members.refresh()
-    return this.#quietly(node)
+    return this.#silentSuccess(node)
   }
 
-  /** Users, roles or the flag changed, unless somebody else was first. No watcher hears of it. */
-  #authChanged(command: AuthCommand | AccessCommand): Outcome {
+  /** Changes users, roles or the auth flag, unless a concurrent change came first. Watchers are not notified. */
+  #applyAuth(command: AuthCommand | AccessCommand): Outcome {
     if (!putAuth(this.#tree, command)) return this.#tree.fail(ErrorCode.compareFailed, 'auth')
     this.auth.refresh()
-    for (const observer of this.observers) observer.rightsChanged()
-    return this.#quietly(this.#tree.find('0/auth'))
+    for (const observer of this.observers) observer.onAuthChanged()
+    return this.#silentSuccess(this.#tree.find('0/auth'))
   }
 
-  /** After `advanceIndex` what happened before is nobody's past. Whoever waits for what comes next goes on waiting. */
-  #advanced({ kind, to }: AdvanceIndexCommand | SkipIndexCommand): Outcome {
+  /** `advanceIndex` also clears the history. Watchers that wait for the next change keep waiting. */
+  #advanceIndex({ kind, to }: AdvanceIndexCommand | SkipIndexCommand): Outcome {
     const from = this.storeIndex
     this.#tree.advanceTo(Math.max(from, to))
     if (kind === 'advanceIndex') {
       this.#history.clear(this.storeIndex)
-      this.watchers.passOver(from)
+      this.watchers.onIndexSkipped(from)
     }
-    return this.#quietly()
+    return this.#silentSuccess()
   }
 
   /** The success of a command that makes no event. */
-  #quietly(node = this.#tree.find(ROOT)): Success {
+  #silentSuccess(node = this.#tree.find(ROOT)): Success {
     assert(node !== undefined, 'there is always a root')
     return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(node, this.#clockMs), undefined, false, true) }
   }
 
-  readonly #happened = (event: Event, removed: Node | undefined): void => {
+  readonly #emitEvent = (event: Event, removed: Node | undefined): void => {
     this.#history.record(event)
     this.#unsaved.add(event, this.#appliedIndex)
     this.watchers.notify(event, removed)
-    for (const observer of this.observers) observer.happened(event, removed)
+    for (const observer of this.observers) observer.onEvent(event, removed)
   }
 }

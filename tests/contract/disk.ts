@@ -45,7 +45,7 @@ async function formatted(makePlace: MakePlace) {
       for (const entry of log) rig.store.apply(entry, decodeCommand(entry.data))
       const hardState = { term: rig.store.appliedTerm, vote: undefined, commitIndex: rig.store.appliedIndex }
       await rig.disk.write({ facts: { hardState }, entries: log }, true)
-      return rig.disk.checkpoint({ ...rig.store.cut(isWhole), membership: MEMBERSHIP })
+      return rig.disk.checkpoint({ ...rig.store.captureCheckpoint(isWhole), membership: MEMBERSHIP })
     },
   }
   onTestFinished(() => rig.disk.close())
@@ -142,7 +142,7 @@ function stateContract(makePlace: MakePlace): void {
     for (let at = 0; at < 20; at += 1) other.do(command.set(`/other/${at}`, 'v'))
     const staging = rig.disk.stage(false)
     const store = await receiveState(chunksOf(other.store), staging)
-    const generation = await staging.finish({ ...store.cut(), membership: MEMBERSHIP })
+    const generation = await staging.finish({ ...store.captureCheckpoint(), membership: MEMBERSHIP })
     const { hardState, logStart } = loneState(store).raft
     const switchOver = () => rig.disk.write({ facts: { hardState, logStart, generation }, startsAnew: true }, true)
     return { rig, other, switchOver }

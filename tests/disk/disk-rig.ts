@@ -88,7 +88,7 @@ export class DiskRig {
 
   /** Writes a checkpoint. */
   async save(isWhole = false): Promise<void> {
-    const cut = this.store.cut(isWhole)
+    const cut = this.store.captureCheckpoint(isWhole)
     assert(await this.disk.checkpoint({ ...cut, membership: MEMBERSHIP }), 'the checkpoint is saved')
     cut.saved()
   }

@@ -53,8 +53,8 @@ test('registrations push none out, whether it left the window before or after it
   await rig.do(setting('/unsaved'), ...beats(60))
   const events = await settingsIn(rig.store, rig.disk)
   expect(keysOf(events)).toEqual(['/c/saved-first', '/c/never-in-a-block', '/c/x', '/t', '/c', '/unsaved'])
-  expect(events[3]?.annex).toMatchObject({ ...by, transaction: { note: 'both', eventCount: 2 } })
-  expect(events[4]?.annex?.removed?.map(({ key }) => key)).toEqual(['/c/never-in-a-block', '/c/saved-first', '/c/x'])
+  expect(events[3]?.metadata).toMatchObject({ ...by, transaction: { note: 'both', eventCount: 2 } })
+  expect(events[4]?.metadata?.removed?.map(({ key }) => key)).toEqual(['/c/never-in-a-block', '/c/saved-first', '/c/x'])
   expect(rig.store.history.length).toBe(50)
 
   const restarted = await DiskRig.on(await new MemoryFiles().copyFrom(files).open(), OPTIONS)

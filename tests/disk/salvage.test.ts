@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { mergeRemains } from '../../src/disk/salvage/merge.ts'
 import { readRemains } from '../../src/disk/salvage/remains.ts'
-import { Level } from '../../src/store/commands/level.ts'
+import { FeatureLevel } from '../../src/store/commands/feature-level.ts'
 import { type Bounds, contentOf, LoneMember, noise, seeded, valuesOf } from '../support/data-damage.ts'
 import { flipIn } from '../support/random-damage.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -59,7 +59,7 @@ test('the log restores a write that passed its fence, and none that a revoked lo
   const directory = await scratchDir()
   const member = await LoneMember.start(directory)
   const change = (...puts) => member.do({ kind: 'auth', prevAuthIndex: member.store.auth.index, puts })
-  await member.do({ kind: 'raiseLevel', to: Level.fences })
+  await member.do({ kind: 'raiseLevel', to: FeatureLevel.fences })
   await change({ key: 'users/ann', value: '{}' }, { key: 'users/bo', value: '{}' }, { key: 'enabled', value: 'true' })
   const authIndex = member.store.auth.index
   const write = (user) => member.do({ ...command.set(`/${user}`), fence: { authIndex, keysJson: `["users/${user}"]` } })

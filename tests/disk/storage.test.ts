@@ -171,7 +171,7 @@ class Run {
   }
 
   async #checkpoint(isWhole: boolean): Promise<void> {
-    const cut = this.#store.cut(isWhole)
+    const cut = this.#store.captureCheckpoint(isWhole)
     const snapshots = this.seen.snapshots
     const isSwitching = this.#busy.has('snapshot')
     assert(await this.#disk.checkpoint({ ...cut, membership: MEMBERSHIP }), 'the checkpoint is saved')
@@ -204,14 +204,14 @@ class Run {
   async #install(): Promise<void> {
     const { entries, term } = this.#grown()
     const index = entries.length - this.#random.below(entries.length - this.#latest.commitIndex)
-    const image = modelAt({ ...this.#latest, entries }, index).image()
+    const image = modelAt({ ...this.#latest, entries }, index).captureImage()
     const staging = this.#disk.stage(false)
     const staged = await receiveState(
       sendState(image, { read: async () => [] }, async () => {}),
       staging,
       OPTIONS,
     )
-    const cut = staged.cut()
+    const cut = staged.captureCheckpoint()
     const generation = await staging.finish({ ...cut, membership: MEMBERSHIP })
     cut.saved()
     if (this.#random.below(4) === 0) return staging.discard()

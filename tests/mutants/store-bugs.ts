@@ -25,7 +25,7 @@ const KEYS: readonly Bug[] = [
     file: 'src/store/tree/expiry.ts',
     find: `      const slot = old.dueSlot
       old.dueSlot = -1
-      this.#settle(slot, node)`,
+      this.#sift(slot, node)`,
     put: `      const slot = old.dueSlot
       old.dueSlot = -1
       this.#place(slot, node)`,
@@ -63,7 +63,7 @@ const KEYS: readonly Bug[] = [
     name: 'a refresh makes an event',
     file: 'src/store/writes/key-writes.ts',
     find: '    if (event.refresh) return\n',
-    put: '    if (event.refresh) return this.#happened({ ...event, refresh: false }, removed)\n',
+    put: '    if (event.refresh) return this.#onEvent({ ...event, refresh: false }, removed)\n',
     risks: 'data',
   },
   {
@@ -83,7 +83,7 @@ const KEYS: readonly Bug[] = [
   {
     name: 'a change deep below a directory does not count as a change of it',
     file: 'src/store/tree/children.ts',
-    find: '    node.children.#above = this\n',
+    find: '    node.children.#parent = this\n',
     put: '',
     risks: 'data',
   },
@@ -108,8 +108,8 @@ const ROWS: readonly Bug[] = [
   {
     name: 'directories that a write made on its way have no row',
     file: KEYSPACE,
-    find: '      this.#came(made, undefined)\n',
-    put: '      this.#tally.bytes += nodeBytes(made)\n      this.proof.add(made)\n',
+    find: '      this.#onAdded(made, undefined)\n',
+    put: '      this.#memory.bytes += nodeBytes(made)\n      this.checksum.add(made)\n',
     risks: 'data',
   },
   {

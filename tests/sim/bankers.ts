@@ -5,7 +5,7 @@
  * and some transfers end with a change that cannot be made. Leaves to `checkers/transfers.ts` that the sum stays.
  */
 import type { KeyCondition, TransactionChange, TransactionCommand } from '../../src/store/commands/command.ts'
-import { Level } from '../../src/store/commands/level.ts'
+import { FeatureLevel } from '../../src/store/commands/feature-level.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { ACCOUNTS, BANK, TOTAL } from './checkers/transfers.ts'
 import type { ClientOdds } from './clients.ts'
@@ -38,7 +38,7 @@ export class SimBanker {
       if (this.#isStopped) return
       const member = this.#random.pick(this.#world.members)
       const store = member.isUp ? member.replica?.store : undefined
-      if (store !== undefined && store.level >= Level.transactions) {
+      if (store !== undefined && store.level >= FeatureLevel.transactions) {
         this.#world.ask(member, { ...this.#transfer(store), by: { timeMs: 1, author: 'banker' } })
       }
       this.#think()

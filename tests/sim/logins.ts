@@ -10,7 +10,7 @@ import { Guard, type GuardOptions } from '../../src/http/access/guard.ts'
 import { HTTP_LIMITS } from '../../src/http/limits.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import type { AuthPut } from '../../src/store/commands/command.ts'
-import { Level } from '../../src/store/commands/level.ts'
+import { FeatureLevel } from '../../src/store/commands/feature-level.ts'
 import type { SimLogin } from './checkers/revocations.ts'
 import type { ClientOdds } from './clients.ts'
 import type { SimMember } from './member.ts'
@@ -76,7 +76,7 @@ export class SimLogins {
       })
     const valid = this.#logins.filter(({ revokedAt }) => revokedAt === undefined)
     const [oldest] = valid
-    if (oldest === undefined || valid.length < 2 || store.level < Level.fences) {
+    if (oldest === undefined || valid.length < 2 || store.level < FeatureLevel.fences) {
       const { login, puts } = this.#issue()
       return change(puts, () => this.#logins.push(login))
     }

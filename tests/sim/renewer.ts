@@ -1,5 +1,5 @@
 /** A simulated agent that renews several keys and directories with one entry. */
-import { Level } from '../../src/store/commands/level.ts'
+import { FeatureLevel } from '../../src/store/commands/feature-level.ts'
 import { type ClientOdds, DIRS, EXPIRATION_FROM_MS, TTL_KEYS } from './clients.ts'
 import type { World } from './world.ts'
 
@@ -15,8 +15,8 @@ export function startRenewer(world: World, odds: ClientOdds): { stop(): void } {
     world.timeline.in(random.wait(3 * odds.thinkMs), () => {
       if (isStopped) return
       const member = random.pick(world.members)
-      const level = (member.isUp ? member.replica?.store.level : undefined) ?? Level.first
-      if (level === Level.access) world.ask(member, { kind: 'renew', renewals: [renewal(), renewal()] })
+      const level = (member.isUp ? member.replica?.store.level : undefined) ?? FeatureLevel.first
+      if (level === FeatureLevel.access) world.ask(member, { kind: 'renew', renewals: [renewal(), renewal()] })
       think()
     })
   think()

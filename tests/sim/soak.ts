@@ -4,7 +4,7 @@
  * Owns: the two halves of a run and the report of a failed one.
  */
 
-import { LEVEL_BASE, LEVEL_MAX } from '../../src/store/commands/level.ts'
+import { LEVEL_BASE, LEVEL_MAX } from '../../src/store/commands/feature-level.ts'
 import { SimBanker } from './bankers.ts'
 import { SimClient } from './clients.ts'
 import { asFailure, report } from './failure.ts'

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { ADVANCED_INDEX_MAX } from '../../src/api.ts'
 import type { Event } from '../../src/store/events/event.ts'
-import type { WatchAnswer } from '../../src/store/watches/watch.ts'
+import type { WatchResult } from '../../src/store/watches/watch.ts'
 import type { WatchEnd } from '../../src/store/watches/watcher.ts'
 import { SavedStore } from '../support/saved-store.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
@@ -17,7 +17,7 @@ function rigAt(writes: number): StoreRig {
 function watch(rig: StoreRig, since: number, stream = true) {
   const events: Event[] = []
   const ends: WatchEnd[] = []
-  const answer: WatchAnswer = rig.store.watchers.watch({
+  const answer: WatchResult = rig.store.watchers.watch({
     path: '/',
     recursive: true,
     stream,

@@ -61,14 +61,14 @@ test.for([
 test.for(Object.entries(REFRESHES))('%s counts its value once towards the next checkpoint', ([, refresh]) => {
   const rig = filled()
   const { store } = rig
-  store.cut()
+  store.captureCheckpoint()
   const counted = [1, 2, 3].map(() => {
     rig.do({ ...refresh, prevIndex: store.storeIndex } as Command)
     return [store.unsavedBytes, store.tree.changedRowBytes]
   })
   expect(counted[0]?.every((bytes) => bytes > LONG.length)).toBe(true)
   expect(counted[2]).toEqual(counted[0])
-  expect([...store.cut().changes]).toEqual([['/long', store.tree.find('/long')]])
+  expect([...store.captureCheckpoint().changes]).toEqual([['/long', store.tree.find('/long')]])
 })
 
 test('`unchangedSince` does not go through the keys of its directory', () => {

@@ -76,7 +76,7 @@ async function expectSame(
   wantedDisk: SavedStore,
 ): Promise<void> {
   expect(found.digest()).toBe(wanted.digest())
-  expect(found.tree.proof.data).toEqual(wanted.tree.proof.data)
+  expect(found.tree.checksum.data).toEqual(wanted.tree.checksum.data)
   expect(found.marks).toEqual(wanted.marks)
   expect(found.members.list()).toEqual(wanted.members.list())
   expect(found.nextDeadlineMs()).toBe(wanted.nextDeadlineMs())
@@ -120,8 +120,8 @@ test('the last checkpoint, and the log after its applied index, make the same st
       }
       expect(again.store.digest()).toBe(rig.store.digest())
       expect(again.store.marks).toEqual(rig.store.marks)
-      again.store.cut()
-      rig.store.cut()
+      again.store.captureCheckpoint()
+      rig.store.captureCheckpoint()
       expect(again.store.history.length).toBe(rig.store.history.length)
     }),
     { numRuns: cases(100) },
@@ -150,7 +150,7 @@ describe('a removed directory with more in it than one sweep takes', () => {
     expect([rounds > 2, rig.store.sweeping]).toEqual([true, false])
     await disk.save(rig.store)
     expect(disk.nodeCount).toBe(0)
-    expect([...rig.store.cut().changes]).toEqual([])
+    expect([...rig.store.captureCheckpoint().changes]).toEqual([])
   })
 
   test('is gone from a checkpoint in the middle of it, and stays gone when its names come back', async () => {

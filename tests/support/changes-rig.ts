@@ -4,7 +4,7 @@ import { MusterClient } from '../../src/client/client.ts'
 import type { TxnChange } from '../../src/client/keys/changes.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
 import type { HttpServerOptions } from '../../src/http/server.ts'
-import { takeNodes } from '../../src/store/saving/cut.ts'
+import { captureNodes } from '../../src/store/saving/state-capture.ts'
 import { FakeMember } from './fake-member.ts'
 import { startHttp } from './http-member.ts'
 
@@ -31,7 +31,7 @@ export async function startChanges(options: Partial<HttpServerOptions> = {}, mem
   /** All keys, hidden ones too. A directory has null. */
   const stored = (): Record<string, string | null> =>
     Object.fromEntries(
-      [...takeNodes(member.store.tree)]
+      [...captureNodes(member.store.tree)]
         .filter(([key]) => key[0] === '/')
         .map(([key, node]) => [key, node?.value ?? null]),
     )

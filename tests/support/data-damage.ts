@@ -19,8 +19,8 @@ import { replicaSettings } from '../../src/server/start/settings.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import type { Event } from '../../src/store/events/event.ts'
 import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../../src/store/options.ts'
-import { takeNodes } from '../../src/store/saving/cut.ts'
 import { receiveState } from '../../src/store/saving/snapshot.ts'
+import { captureNodes } from '../../src/store/saving/state-capture.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { RecordedLog } from './peer-members.ts'
 import { command } from './store-rig.ts'
@@ -61,7 +61,7 @@ const CONFIG = serverConfig({}, 'unused', { client: 1, peer: 2 })
 
 /** Every node of the users with its indexes, and the index of the store. */
 export function contentOf(store: StateMachine): readonly string[] {
-  const nodes = [...takeNodes(store.tree)].filter(([path]) => path.startsWith('/'))
+  const nodes = [...captureNodes(store.tree)].filter(([path]) => path.startsWith('/'))
   const lines = nodes.map(([path, node]) => `${path} ${node?.createdIndex} ${node?.modifiedIndex} ${node?.value}`)
   return [...lines.sort(), `index ${store.storeIndex}`]
 }
@@ -69,7 +69,7 @@ export function contentOf(store: StateMachine): readonly string[] {
 /** The keys of the users with their values. */
 export function valuesOf(store: StateMachine): ReadonlyMap<string, string> {
   const values = new Map<string, string>()
-  for (const [path, node] of takeNodes(store.tree)) {
+  for (const [path, node] of captureNodes(store.tree)) {
     if (path.startsWith('/') && node?.value !== undefined) values.set(path, node.value)
   }
   return values

@@ -41,7 +41,7 @@ function entryAt(index: number): Entry {
 
 async function saveAndTrim(isWhole: boolean): Promise<void> {
   const { membership } = raft
-  const cut = store.cut(isWhole)
+  const cut = store.captureCheckpoint(isWhole)
   if (!(await disk.checkpoint({ ...cut, membership }))) throw new Error('the checkpoint is damaged')
   cut.saved()
   const { appliedIndex: index, appliedTerm: term, stampMs } = cut.marks

@@ -16,8 +16,8 @@ import type {
   WriteAnswer,
 } from '../../src/http/ports.ts'
 import type { Command } from '../../src/store/commands/command.ts'
+import { LEVEL_BASE } from '../../src/store/commands/feature-level.ts'
 import { UNCONDITIONAL } from '../../src/store/commands/fence.ts'
-import { LEVEL_BASE } from '../../src/store/commands/level.ts'
 import type { Event } from '../../src/store/events/event.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
@@ -57,7 +57,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
 
   constructor(options: StoreOptions = {}) {
     this.store = new StateMachine(options)
-    this.store.found([
+    this.store.addInitialMembers([
       {
         kind: 'putMember',
         id: MEMBER_ID,

@@ -12,7 +12,7 @@ export async function savedSnapshot(
   fill(rig)
   const { marks } = rig.store
   // No cut was taken, so all events are in memory.
-  const chunks = sendState(rig.store.image(), { read: async () => [] }, async () => {})
+  const chunks = sendState(rig.store.captureImage(), { read: async () => [] }, async () => {})
   const pieces: Buffer[] = []
   const said = {
     ...{ takenAt: '2026-11-21T17:25:00.000Z', version: '0.0.0', clusterId: 'c1', member: 'm1' },

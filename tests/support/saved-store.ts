@@ -33,7 +33,7 @@ export function loneState(store: StateMachine): MemberState {
 /** The snapshot of this moment. Without `history` all events must be in memory. */
 export function chunksOf(store: StateMachine, history?: HistoryReader): AsyncIterable<Buffer> {
   const none: HistoryReader = { read: () => assert.fail('the events of this store are in memory') }
-  return sendState(store.image(), history ?? none, async () => {})
+  return sendState(store.captureImage(), history ?? none, async () => {})
 }
 
 /** The store that a snapshot makes. Its rows are thrown away. */
@@ -57,7 +57,7 @@ export class SavedStore implements HistoryReader {
   /** Writes a checkpoint. The cut is taken before this returns. */
   async save(store: StateMachine): Promise<void> {
     const { hardState, logStart, membership } = loneState(store).raft
-    const cut = store.cut()
+    const cut = store.captureCheckpoint()
     const storage = await this.storage
     assert(await storage.checkpoint({ ...cut, membership }), 'the checkpoint is not damaged')
     await storage.write({ facts: { hardState, logStart }, startsAnew: true }, true)

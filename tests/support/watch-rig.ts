@@ -3,14 +3,14 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits } from '../../src/store/options.ts'
-import type { WatchAnswer } from '../../src/store/watches/watch.ts'
+import type { WatchResult } from '../../src/store/watches/watch.ts'
 import type { WatchRequest } from '../../src/store/watches/watcher.ts'
 import type { StoreRig } from './store-rig.ts'
 
 /** A watch, and what it heard: one line for each event, and its end. */
 export interface Recorded {
   readonly log: string[]
-  readonly answer: WatchAnswer
+  readonly answer: WatchResult
 }
 
 /** Watches `path`: a stream of it alone from now on, unless `more` says otherwise. */

@@ -323,7 +323,7 @@ export const IMPURE_FILES: Readonly<Record<string, string>> = {
   'src/replica/admission/enroll.ts': 'waits for a seat, and for the disk',
   'src/replica/admission/seats.ts': 'waits for changes of the members',
   'src/store/saving/snapshot.ts': 'streams a state, and waits for its sink',
-  'src/store/saving/intake.ts': 'waits for the disk to take the rows that arrive',
+  'src/store/saving/row-importer.ts': 'waits for the disk to take the rows that arrive',
   'src/replica/saving/save-state.ts': 'waits for the disk to take a first state',
   'src/store/watches/watch-catchup.ts': 'feeds a watcher with old events until memory covers it',
 }

@@ -17,8 +17,8 @@ import type { RaftState } from '../../replica/disk.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import { clusterId, type InitialMember, initialMemberId } from '../../replica/start/bootstrap.ts'
 import type { AuthPut, Command } from '../../store/commands/command.ts'
+import { FeatureLevel, LEVEL_MAX } from '../../store/commands/feature-level.ts'
 import { UNCONDITIONAL } from '../../store/commands/fence.ts'
-import { LEVEL_MAX, Level } from '../../store/commands/level.ts'
 import { StoreError } from '../../store/errors.ts'
 import { STORE_FOLDER } from '../data-directory.ts'
 import { Database } from '../database.ts'
@@ -182,7 +182,7 @@ export function restoredState(
     apply({ kind: 'putMember', id, peerUrls, name: undefined, clientUrls: undefined })
   }
   if (puts.length > 0) {
-    apply({ kind: 'raiseLevel', to: Level.access })
+    apply({ kind: 'raiseLevel', to: FeatureLevel.access })
     apply({ kind: 'access', prevAuthIndex: store.auth.index, puts })
   }
   const index = Math.min(store.storeIndex + indexAhead, ADVANCED_INDEX_MAX)

@@ -9,8 +9,8 @@
  */
 import { ByteReader, type ByteWriter } from '../../store/bytes.ts'
 import { Section } from '../../store/saving/rows.ts'
-import type { Timed } from '../../store/tree/keyspace.ts'
-import { type Node, renewed } from '../../store/tree/node.ts'
+import type { TtlNodes } from '../../store/tree/keyspace.ts'
+import { type Node, withRenewedTtl } from '../../store/tree/node.ts'
 
 /** A row ends once it has so many bytes, or so many nodes were looked at for it: about a millisecond of work. */
 const ROW_BYTES = 64 * 1024
@@ -37,7 +37,7 @@ export interface DeadlineBatch {
  */
 export async function writeDeadlines(
   writer: ByteWriter,
-  { nodes, renewedFrom }: Timed,
+  { nodes, renewedFrom }: TtlNodes,
   before: DeadlineCounts,
   batch: DeadlineBatch,
 ): Promise<DeadlineCounts> {
@@ -81,7 +81,7 @@ export class Deadlines {
   /** @param node as its row has it. */
   applyTo(node: Node): Node {
     const deadline = node.deadlineMs === 0 ? undefined : this.#latest.get(node.key)
-    return deadline !== undefined && deadline[0] > node.modifiedIndex ? renewed(node, ...deadline) : node
+    return deadline !== undefined && deadline[0] > node.modifiedIndex ? withRenewedTtl(node, ...deadline) : node
   }
 }
 

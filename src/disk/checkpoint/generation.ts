@@ -10,8 +10,8 @@ import type { Index } from '../../raft/types.ts'
 import type { Checkpoint } from '../../replica/disk.ts'
 import { ByteWriter } from '../../store/bytes.ts'
 import { eventKey } from '../../store/events/event-rows.ts'
-import { MARKS_KEY, nodeKey, type StateRow, writeNode } from '../../store/saving/rows.ts'
-import type { Timed } from '../../store/tree/keyspace.ts'
+import { nodeKey, STATE_METADATA_KEY, type StateRow, writeNode } from '../../store/saving/rows.ts'
+import type { TtlNodes } from '../../store/tree/keyspace.ts'
 import { LAST_WRITES } from '../errors.ts'
 import type { Files, Table } from '../files.ts'
 import { firstOf, type StoredBlock } from '../history/block.ts'
@@ -98,8 +98,8 @@ export class Generation {
     await this.close()
     const table = await files.openTable(folderOf(number), original)
     try {
-      const sealed = await table.get(MARKS_KEY)
-      const head = sealed && unseal(MARKS_KEY, sealed)
+      const sealed = await table.get(STATE_METADATA_KEY)
+      const head = sealed && unseal(STATE_METADATA_KEY, sealed)
       if (head === undefined || (JSON.parse(head.toString()) as Head).marks.appliedIndex !== this.#savedIndex) {
         throw files.damaged({
           file: original,
@@ -127,7 +127,7 @@ export class Generation {
   }
 
   /** `blocks` have to be those of the checkpoint by now. @param askForRoom for a first checkpoint. */
-  async write({ changes, timed, marks, membership, proof }: Checkpoint, askForRoom?: AskForRoom): Promise<void> {
+  async write({ changes, ttlNodes, marks, membership, checksum }: Checkpoint, askForRoom?: AskForRoom): Promise<void> {
     const table = await this.#open()
     let askedBytes = this.#writtenBytes
     const writeBatch = async (): Promise<void> => {
@@ -148,14 +148,14 @@ export class Generation {
       slices += 1
       await (this.#savedBlocks === undefined && slices % STAGED_SLICES === 0 ? writeBatch() : this.#parts.pause())
     }
-    const deadlines = timed === undefined ? this.#deadlines : await this.#writeDeadlines(table, timed)
+    const deadlines = ttlNodes === undefined ? this.#deadlines : await this.#writeDeadlines(table, ttlNodes)
     const { blocks } = this
     const kept = new Set(blocks)
     const saved = this.#savedBlocks ?? new Set<StoredBlock>()
     for (const block of saved) if (!kept.has(block)) table.del(eventKey(firstOf(block)))
     for (const block of kept) if (!saved.has(block)) this.#putJson(table, eventKey(firstOf(block)), block)
-    const head: Head = { marks, membership, nodes: proof, blocks: proofOfBlocks(blocks).data, deadlines }
-    this.#putJson(table, MARKS_KEY, head)
+    const head: Head = { marks, membership, nodes: checksum, blocks: proofOfBlocks(blocks).data, deadlines }
+    this.#putJson(table, STATE_METADATA_KEY, head)
     await writeBatch()
     this.#savedBlocks = kept
     this.#deadlines = deadlines
@@ -177,7 +177,7 @@ export class Generation {
     return this.#table
   }
 
-  async #writeDeadlines(table: Table, timed: Timed): Promise<DeadlineCounts> {
+  async #writeDeadlines(table: Table, timed: TtlNodes): Promise<DeadlineCounts> {
     const { pause } = this.#parts
     const batch = { put: (key: Buffer) => void this.#put(table, key), del: (key: Buffer) => table.del(key), pause }
     return writeDeadlines(writer, timed, this.#deadlines ?? NO_DEADLINES, batch)

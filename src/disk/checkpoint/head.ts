@@ -5,19 +5,19 @@
  */
 
 import type { Membership } from '../../raft/types.ts'
-import { Proof, type ProofData } from '../../store/checksums/proof.ts'
-import type { Marks } from '../../store/saving/rows.ts'
+import { TreeChecksum, type TreeChecksumData } from '../../store/checksums/tree-checksum.ts'
+import type { StateMetadata } from '../../store/saving/rows.ts'
 import { firstOf, lastOf, type StoredBlock } from '../history/block.ts'
 import type { DeadlineCounts } from './deadlines.ts'
 
 export interface Head {
-  readonly marks: Marks
+  readonly marks: StateMetadata
   /** As of the applied index. */
   readonly membership: Membership
   /** Of the rows of nodes. */
-  readonly nodes: ProofData
+  readonly nodes: TreeChecksumData
   /** Of the rows of blocks. */
-  readonly blocks: ProofData
+  readonly blocks: TreeChecksumData
   /** Missing: nothing was renewed. */
   readonly deadlines?: DeadlineCounts | undefined
 }
@@ -31,8 +31,8 @@ export function generationsIn(names: readonly string[]): number[] {
   return names.flatMap((name) => (/^keys-\d+$/.test(name) ? [Number(name.slice(5))] : []))
 }
 
-export function proofOfBlocks(blocks: readonly StoredBlock[]): Proof {
-  const proof = new Proof()
+export function proofOfBlocks(blocks: readonly StoredBlock[]): TreeChecksum {
+  const proof = new TreeChecksum()
   for (const block of blocks) proof.addVersion(firstOf(block), lastOf(block), block.checksum)
   return proof
 }

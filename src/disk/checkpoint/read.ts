@@ -5,12 +5,12 @@
  * start would. Leaves to others: what is built of the nodes (`store/saving/rebuild.ts`), whether the log fits (`../saved-state.ts`).
  */
 
-import { Proof } from '../../store/checksums/proof.ts'
+import { TreeChecksum } from '../../store/checksums/tree-checksum.ts'
 import type { Damage } from '../../store/errors.ts'
 import type { Rebuilder } from '../../store/saving/rebuild.ts'
 import type { RowBlock } from '../../store/saving/row-block.ts'
 import type { RowSpan } from '../../store/saving/row-span.ts'
-import { decodeNode, isTimedRow, pathOfKey, proveRow, Section } from '../../store/saving/rows.ts'
+import { addRowToChecksum, decodeNode, pathOfKey, rowHasTtl, Section } from '../../store/saving/rows.ts'
 import { ANY_KEY } from '../errors.ts'
 import type { Files, Pace } from '../files.ts'
 import type { StoredBlock } from '../history/block.ts'
@@ -40,7 +40,7 @@ export async function readCheckpoint(files: Files, generation: number, options: 
   const { rebuilder, pace, progress } = options
   const folder = folderOf(generation)
   const damaged = (what: string): Error => files.damaged({ file: folder, what, missing: ANY_KEY })
-  const proof = new Proof()
+  const proof = new TreeChecksum()
   const blocks: StoredBlock[] = []
   const deadlines = new Deadlines()
   let head: Head | undefined
@@ -65,7 +65,7 @@ export async function readCheckpoint(files: Files, generation: number, options: 
   const passOver = (rows: RowBlock, from: number, to: number): number => {
     if (rebuilder !== undefined) return rebuilder.pack(rows, from, to)
     let at = from
-    while (at < to && (deadlines.isEmpty || !isTimedRow(rows.values, rows.valueFrom[at] as number))) at += 1
+    while (at < to && (deadlines.isEmpty || !rowHasTtl(rows.values, rows.valueFrom[at] as number))) at += 1
     return at
   }
 
@@ -76,7 +76,7 @@ export async function readCheckpoint(files: Files, generation: number, options: 
       takeOther(rows.sectionOf(at), rows.span(at).value())
     while (at < to) {
       for (const end = passOver(rows, at, to); at < end; at += 1)
-        proveRow(proof, rows.values, rows.valueFrom[at] as number)
+        addRowToChecksum(proof, rows.values, rows.valueFrom[at] as number)
       if (at < to) takeNode(rows.span(at++))
     }
     if (proof.count < nextTold || head === undefined) return

@@ -7,7 +7,7 @@
 import type { MemberJson } from '../../api.ts'
 import { ByteWriter } from '../../store/bytes.ts'
 import { encodeEvents, eventKey } from '../../store/events/event-rows.ts'
-import { encodeMarks, encodeNode, MARKS_KEY, nodeKey, type StateRow } from '../../store/saving/rows.ts'
+import { encodeNode, encodeStateMetadata, nodeKey, STATE_METADATA_KEY, type StateRow } from '../../store/saving/rows.ts'
 import type { Keyspace } from '../../store/tree/keyspace.ts'
 import { makeFile, type Node } from '../../store/tree/node.ts'
 import type { EtcdData } from './read-etcd.ts'
@@ -36,7 +36,7 @@ export function* rowsOf(data: EtcdData): Generator<StateRow, void, void> {
     clearedTo: store.clearedTo,
     counters: store.counters,
   }
-  yield [MARKS_KEY, encodeMarks(writer, marks)]
+  yield [STATE_METADATA_KEY, encodeStateMetadata(writer, marks)]
 }
 
 /** Every key and directory of the clients, each directory before what is in it. */

@@ -9,7 +9,7 @@ import { memberId, type SnapshotMeta } from '../../raft/types.ts'
 import type { Disk, MemberState, RaftState } from '../../replica/disk.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import type { StoreOptions } from '../../store/options.ts'
-import { Intake } from '../../store/saving/intake.ts'
+import { RowImporter } from '../../store/saving/row-importer.ts'
 import { unsuitable } from './errors.ts'
 import { ETCD_FOLDER } from './etcd-folder.ts'
 import { type EtcdData, readEtcd } from './read-etcd.ts'
@@ -47,7 +47,7 @@ export async function takeOver(
   options: StoreOptions,
 ): Promise<MemberState> {
   const staging = disk.stage(false)
-  const intake = new Intake(staging, options)
+  const intake = new RowImporter(staging, options)
   for (const [key, value] of rowsOf(data)) if (intake.add(key, value)) await intake.flush()
   const state = { raft: raftStateOf(data), store: await intake.finish() }
   await writeNote(dataDir, data)

@@ -10,8 +10,8 @@ import { join } from 'node:path'
 import type { Disk } from '../../replica/disk.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../store/options.ts'
-import { Intake } from '../../store/saving/intake.ts'
-import type { TakeRows } from '../../store/saving/row-block.ts'
+import type { RowsVisitor } from '../../store/saving/row-block.ts'
+import { RowImporter } from '../../store/saving/row-importer.ts'
 import type { Row, StateRow } from '../../store/saving/rows.ts'
 import { ANY_KEY, dataDamaged, fileUnreadable, LAST_WRITES } from '../errors.ts'
 import { readLevel } from '../leveldb/read.ts'
@@ -70,11 +70,11 @@ export async function migrate(
   const pointer = headRow(GENERATION_KEY)
   const generation = pointer === undefined ? 1 : open(GENERATION_KEY, pointer).readUInt32BE()
   const staging = disk.stage(false)
-  const intake = new Intake(staging, { history: WHOLE_HISTORY })
+  const intake = new RowImporter(staging, { history: WHOLE_HISTORY })
   const raftRows: StateRow[] = []
   const read: StateRow[] = []
   let count = 0
-  const keep: TakeRows = (rows, from, to) => {
+  const keep: RowsVisitor = (rows, from, to) => {
     for (let at = from; at < to; at += 1)
       read.push([Buffer.from(rows.span(at).key()), Buffer.from(rows.span(at).value())])
   }

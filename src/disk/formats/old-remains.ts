@@ -11,7 +11,14 @@ import type { Entry } from '../../raft/types.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { Event } from '../../store/events/event.ts'
 import { decodeEvents } from '../../store/events/event-rows.ts'
-import { decodeMarks, decodeNode, type Marks, pathOfKey, Section, type StateRow } from '../../store/saving/rows.ts'
+import {
+  decodeNode,
+  decodeStateMetadata,
+  pathOfKey,
+  Section,
+  type StateMetadata,
+  type StateRow,
+} from '../../store/saving/rows.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { FORMAT_KEY } from '../data-directory.ts'
 import { isOfProcess } from '../errors.ts'
@@ -53,11 +60,11 @@ export async function readOldRemains(folder: string): Promise<Remains> {
     1
   const nodes = new Map<string, Node | undefined>()
   const events: Event[] = []
-  let marks: Marks | undefined
+  let marks: StateMetadata | undefined
   for (const [oldKey, value] of rows) {
     const key = stateKeyOf(oldKey, generation)
     if (key?.[0] === Section.nodes) nodes.set(pathOfKey(key), value && decodeNode(pathOfKey(key), value))
-    else if (key?.[0] === Section.marks) marks = value && decodeMarks(value)
+    else if (key?.[0] === Section.marks) marks = value && decodeStateMetadata(value)
     else if (key !== undefined && value !== undefined) events.push(...(unlessDamaged(() => decodeEvents(value)) ?? []))
   }
   const raftRows = sound.filter(([key]) => key[0] === RAFT_SECTION)

@@ -8,7 +8,7 @@
  */
 import { ByteReader, type ByteWriter } from '../../store/bytes.ts'
 import { StoreError } from '../../store/errors.ts'
-import { type Event, isKept } from '../../store/events/event.ts'
+import { type Event, isRetained } from '../../store/events/event.ts'
 import { rowBytes } from '../../store/events/event-blocks.ts'
 import { decodeEvents, type EventRun, encodeEvents } from '../../store/events/event-rows.ts'
 import type { EntryPlace } from '../wal/log.ts'
@@ -47,7 +47,7 @@ export interface Amount {
 export function keptOf(events: readonly Event[]): Pick<StoredBlock, 'kept'> {
   const kept = { events: 0, bytes: 0 }
   for (const event of events) {
-    if (!isKept(event)) continue
+    if (!isRetained(event)) continue
     kept.events += 1
     kept.bytes += rowBytes(event)
   }

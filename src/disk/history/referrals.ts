@@ -37,9 +37,9 @@ export class Referrals {
         // Asked first, since most events have none, and reading each would hold the loop.
         const place = this.#placeOf(entryIndexes[at] as Index)
         if (place === undefined) continue
-        const { index, node, annex } = events[at] as Event
+        const { index, node, metadata } = events[at] as Event
         // The entry of a transaction has many values, and would be read whole for each.
-        if (annex?.transaction === undefined && isLong(node.value)) found.push([index, place])
+        if (metadata?.transaction === undefined && isLong(node.value)) found.push([index, place])
       }
     }
     for (const ofSegment of Map.groupBy(found, ([, { segment }]) => segment.number).values()) {

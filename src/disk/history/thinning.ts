@@ -5,10 +5,10 @@
  * nothing is written twice while there is no such flood. Leaves to others: which events they are (`store/events/event.ts`).
  */
 
-import { type Event, isKept } from '../../store/events/event.ts'
+import { type Event, isRetained } from '../../store/events/event.ts'
 import { blocksOf, rowBytes } from '../../store/events/event-blocks.ts'
 import { type Purge, withoutPurged } from '../../store/events/purges.ts'
-import type { Cut } from '../../store/saving/cut.ts'
+import type { CheckpointData } from '../../store/saving/state-capture.ts'
 import { type Amount, lastOf, type StoredBlock } from './block.ts'
 import type { HistoryFiles } from './history-files.ts'
 import { writeBlocks } from './history-writer.ts'
@@ -30,10 +30,15 @@ export interface ThinningParts {
 export async function thin(
   parts: ThinningParts,
   blocks: readonly StoredBlock[],
-  { marks, passed, keptBounds, purges }: Pick<Cut, 'marks' | 'passed' | 'keptBounds' | 'purges'>,
+  {
+    marks,
+    retainedEvents,
+    retentionBounds,
+    purges,
+  }: Pick<CheckpointData, 'marks' | 'retainedEvents' | 'retentionBounds' | 'purges'>,
 ): Promise<readonly StoredBlock[]> {
   const window = blocks.filter((block) => lastOf(block) > marks.clearedTo)
-  const left = { events: keptBounds.eventsMax, bytes: keptBounds.bytesMax }
+  const left = { events: retentionBounds.eventsMax, bytes: retentionBounds.bytesMax }
   /** Counts from the newest back. Whatever begins within the bounds is kept whole. */
   const fits = (amount: Amount | undefined): boolean => {
     if (amount === undefined || left.events <= 0 || left.bytes <= 0) return false
@@ -42,7 +47,7 @@ export async function thin(
     return true
   }
   for (const { kept } of window) fits(kept)
-  const fresh = passed.toReversed().filter((event) => fits({ events: 1, bytes: rowBytes(event) }))
+  const fresh = retainedEvents.toReversed().filter((event) => fits({ events: 1, bytes: rowBytes(event) }))
   const gone = blocks.filter((block) => lastOf(block) <= marks.clearedTo && lastOf(block) > parts.lostTo)
   const staying = gone.toReversed().filter(({ kept }) => fits(kept))
   if (purges.length > 0) {
@@ -73,7 +78,7 @@ async function rewrite(
 
 async function keptIn(history: HistoryFiles, blocks: readonly StoredBlock[]): Promise<readonly Event[]> {
   const events: (readonly Event[])[] = []
-  for (const block of blocks) events.push((await history.read(block))?.filter(isKept) ?? [])
+  for (const block of blocks) events.push((await history.read(block))?.filter(isRetained) ?? [])
   return events.flat()
 }
 

@@ -6,7 +6,7 @@
  */
 import { basename, join, relative } from 'node:path'
 import type { Damage } from '../../store/errors.ts'
-import type { TakeRows } from '../../store/saving/row-block.ts'
+import type { RowsVisitor } from '../../store/saving/row-block.ts'
 import type { Row } from '../../store/saving/rows.ts'
 import { ANY_KEY, dataDamaged, fileUnreadable, LAST_WRITES } from '../errors.ts'
 import type { Pace } from '../files.ts'
@@ -32,7 +32,7 @@ import {
  */
 export async function readLevel(
   place: Place,
-  take: TakeRows,
+  take: RowsVisitor,
   pace?: Pace,
   later: readonly Row[] = [],
 ): Promise<Damage | undefined> {

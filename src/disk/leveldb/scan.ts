@@ -4,7 +4,7 @@
  * Owns: merging them, and laying newer rows over them. A start reads all rows once, and LevelDB's own way to hand out a row costs more than
  * building a node of it. Leaves to others: taking tables apart (`run.ts`), which rows are in no table (`read.ts`).
  */
-import { DELETED, RowBlock, type TakeRows } from '../../store/saving/row-block.ts'
+import { DELETED, RowBlock, type RowsVisitor } from '../../store/saving/row-block.ts'
 import type { Row } from '../../store/saving/rows.ts'
 import type { Pace } from '../files.ts'
 import { Run, type TableFile } from './run.ts'
@@ -23,7 +23,7 @@ export interface ScanOptions {
  */
 export async function scanTables(
   runs: readonly (readonly TableFile[])[],
-  take: TakeRows,
+  take: RowsVisitor,
   { newer = [], pace }: ScanOptions = {},
 ): Promise<void> {
   const all = runs.map((tables) => new Run(tables, pace))
@@ -48,7 +48,7 @@ export async function scanTables(
  *
  * @param open in the order of their next rows.
  */
-function takeRows(open: Cursor[], last: LastKey, take: TakeRows): void {
+function takeRows(open: Cursor[], last: LastKey, take: RowsVisitor): void {
   for (;;) {
     const first = open[0] as Cursor
     const { rows, at } = first

@@ -11,9 +11,9 @@ import { ByteWriter } from '../../store/bytes.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'
 import { isFencedOff } from '../../store/commands/fence.ts'
 import { type Event, isRemoval } from '../../store/events/event.ts'
-import { takeNodes } from '../../store/saving/cut.ts'
 import { Rebuilder } from '../../store/saving/rebuild.ts'
-import { encodeNode, type Marks, nodeKey, zeroMarks } from '../../store/saving/rows.ts'
+import { emptyStateMetadata, encodeNode, nodeKey, type StateMetadata } from '../../store/saving/rows.ts'
+import { captureNodes } from '../../store/saving/state-capture.ts'
 import { StateMachine } from '../../store/state-machine.ts'
 import { Children } from '../../store/tree/children.ts'
 import { makeDirectory, makeFile, type Node } from '../../store/tree/node.ts'
@@ -28,7 +28,7 @@ export interface Salvaged extends Replayed {
 
 /** @param wallMs now. An event tells only the wall time at which its key expires. */
 export function mergeRemains(remains: Remains, wallMs: number): Salvaged {
-  const marks = remains.marks ?? zeroMarks()
+  const marks = remains.marks ?? emptyStateMetadata()
   const nodes = new Map(remains.nodes)
   /** The index at which a path was last removed, as far as events tell. */
   const removals = new Map<string, number>()
@@ -54,7 +54,7 @@ export function mergeRemains(remains: Remains, wallMs: number): Salvaged {
 
 /** A guessed index may have been too high. No directory may look younger than what is in it, or that would pass for a leftover. */
 function nodesOf({ tree }: StateMachine): readonly Node[] {
-  const nodes = new Map(takeNodes(tree)) as Map<string, Node>
+  const nodes = new Map(captureNodes(tree)) as Map<string, Node>
   for (const { key, createdIndex } of [...nodes.values()]) {
     for (const path of pathsAbove(key)) {
       const directory = nodes.get(path) as Node
@@ -83,7 +83,7 @@ function nodeOf({ node }: Event, clockAheadMs: number): Node {
  *
  * @param access has the last users, roles and tokens. A write that passes its fence there has passed it earlier too.
  */
-function replayed(entries: readonly Entry[], marks: Marks, access: StateMachine): ReadonlyMap<string, Node> {
+function replayed(entries: readonly Entry[], marks: StateMetadata, access: StateMachine): ReadonlyMap<string, Node> {
   const to = entries.findIndex(({ index }) => index === marks.appliedIndex) + 1
   // A hole may have held a delete.
   const from = entries.slice(0, to).findLastIndex((entry, at) => entry.index !== marks.appliedIndex - (to - 1 - at)) + 1
@@ -99,7 +99,7 @@ function replayed(entries: readonly Entry[], marks: Marks, access: StateMachine)
     store.apply(entry, isSkipped ? undefined : command)
   }
   const nodes = new Map<string, Node>()
-  for (const [path, node] of takeNodes(store.tree)) {
+  for (const [path, node] of captureNodes(store.tree)) {
     if (node?.value === undefined || !path.startsWith('/')) continue
     if (pathsAbove(path, true).some((one) => unsure.has(one))) continue
     nodes.set(path, makeFile(path, node.value, marks.storeIndex, marks.storeIndex, node.deadlineMs, node.expirationMs))
@@ -128,7 +128,7 @@ function isRemoved(node: Node, nodes: Remains['nodes'], removals: ReadonlyMap<st
 }
 
 /** Directories that were lost are made anew around what was in them. Nothing can be looked back to. */
-function rebuild(nodes: readonly Node[], marks: Marks): StateMachine {
+function rebuild(nodes: readonly Node[], marks: StateMetadata): StateMachine {
   const byPath = new Map(nodes.map((node) => [node.key, node]))
   for (const path of nodes.flatMap(({ key }) => pathsAbove(key))) {
     if (!byPath.has(path)) byPath.set(path, makeDirectory(path, 0, 0, 0, new Children()))

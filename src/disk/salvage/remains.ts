@@ -9,9 +9,9 @@ import { join } from 'node:path'
 import type { Entry } from '../../raft/types.ts'
 import type { Facts } from '../../replica/disk.ts'
 import { type Step, stepsIn } from '../../replica/saving/index-steps.ts'
-import { Proof } from '../../store/checksums/proof.ts'
+import { TreeChecksum } from '../../store/checksums/tree-checksum.ts'
 import type { Event } from '../../store/events/event.ts'
-import { decodeNode, type Marks, pathOfKey, Section } from '../../store/saving/rows.ts'
+import { decodeNode, pathOfKey, Section, type StateMetadata } from '../../store/saving/rows.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { Deadlines } from '../checkpoint/deadlines.ts'
 import { folderOf, generationsIn, type Head } from '../checkpoint/head.ts'
@@ -31,7 +31,7 @@ export interface Remains {
   readonly nodes: ReadonlyMap<string, Node | undefined>
   /** They add up to the proof that was saved with them. */
   readonly hasAllNodes: boolean
-  readonly marks: Marks | undefined
+  readonly marks: StateMetadata | undefined
   /** Past events, in any order. */
   readonly events: readonly Event[]
   /** In order, and maybe with holes. */
@@ -68,7 +68,7 @@ export async function readRemains(directory: string): Promise<Remains> {
     else for (const event of (await history.read(JSON.parse(value.toString()) as StoredBlock)) ?? []) events.push(event)
   }
   for (const [path, node] of nodes) nodes.set(path, node && deadlines.applyTo(node))
-  const proof = new Proof()
+  const proof = new TreeChecksum()
   for (const node of nodes.values()) if (node !== undefined) proof.add(node)
   const hasAllNodes = head !== undefined && proof.equals(head.nodes)
   return { nodes, hasAllNodes, marks: head?.marks, events, entries, steps, facts, lost }

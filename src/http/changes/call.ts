@@ -8,7 +8,7 @@ import type { Socket } from 'node:net'
 import type { FastifyReply } from 'fastify'
 import { ErrorCode } from '../../api.ts'
 import type { Command, Renewal } from '../../store/commands/command.ts'
-import type { Failure, Outcome } from '../../store/commands/outcome.ts'
+import type { CommandFailure, Outcome } from '../../store/commands/outcome.ts'
 import { cleanPath } from '../../store/tree/path.ts'
 import type { Denial, Permit } from '../access/permit.ts'
 import { Rights } from '../access/rights.ts'
@@ -112,7 +112,7 @@ export class Call extends ClusterCall {
   }
 }
 
-function refusedFor(refusal: Refusal | Denial | Failure): Refused {
+function refusedFor(refusal: Refusal | Denial | CommandFailure): Refused {
   return 'condition' in refusal ? new Refused(ErrorCode.raftInternal, causeOf(refusal)) : unauthorized()
 }
 

@@ -5,7 +5,7 @@
  */
 import { parentOf, upFrom } from '../../document/node.ts'
 import { decodeShape, hiddenPaths, isShapeKey, shapeKey } from '../../document/shape.ts'
-import { type Event, isLasting } from '../../store/events/event.ts'
+import { changesPermanentKey, type Event } from '../../store/events/event.ts'
 import type { Keyspace } from '../../store/tree/keyspace.ts'
 import { isBelow } from '../../store/tree/path.ts'
 
@@ -28,14 +28,14 @@ export class DocumentKeys {
 
   /** Whether to show an event that a watcher of the path does not see. Ask for the newest first. */
   shows(event: Event): boolean {
-    const { node, prevNode, index, annex } = event
-    if (!node.key.includes('/_') || !isLasting(event)) return false
+    const { node, prevNode, index, metadata } = event
+    if (!node.key.includes('/_') || !changesPermanentKey(event)) return false
     const isInside = isBelow(this.#path, node.key)
     if (!isShapeKey(node.key)) return isInside && this.#isVisible(node.key)
     const directory = parentOf(node.key)
     if (isInside || isBelow(directory, this.#path))
       for (const text of [node.value, prevNode?.value]) this.#learn(directory, text)
-    return isInside && index === annex?.transaction?.firstIndex && this.#isVisible(directory)
+    return isInside && index === metadata?.transaction?.firstIndex && this.#isVisible(directory)
   }
 
   #isVisible(key: string): boolean {

@@ -3,8 +3,9 @@
  *
  * Owns: the fields that follow those of the v2 API: `time`, `author`, `transaction` and `removed`.
  */
-import type { Annex, RemovedNode } from '../../store/events/annex.ts'
+
 import type { Event } from '../../store/events/event.ts'
+import type { EventMetadata, RemovedNode } from '../../store/events/event-metadata.ts'
 import { isShort, jsonString, jsonTime, renderEvent, renderEventInPieces } from '../keys/json.ts'
 import type { Pieces } from '../keys/pieces.ts'
 
@@ -13,7 +14,7 @@ const END = '}\n'
 
 /** For a stream. It has no note, which would come again with each event of a transaction. */
 export function renderStreamed(event: Event): string {
-  return `${renderEvent(event).slice(0, -END.length)}${annexFields(event.annex, false)}}`
+  return `${renderEvent(event).slice(0, -END.length)}${annexFields(event.metadata, false)}}`
 }
 
 /** An object with the fields of `head` and then `events`, as `/v2/keys` shows them. */
@@ -23,7 +24,7 @@ export function eventsAnswer(head: object, events: readonly Event[]): Pieces {
 
 /** The same with everything that is known of each. */
 export function historyAnswer(head: object, events: readonly Event[]): Pieces {
-  return listAnswer(head, events, ({ annex }) => annexFields(annex, true) + removedField(annex?.removed))
+  return listAnswer(head, events, ({ metadata }) => annexFields(metadata, true) + removedField(metadata?.removed))
 }
 
 function* listAnswer(head: object, events: readonly Event[], moreOf: (event: Event) => string): Pieces {
@@ -37,7 +38,7 @@ function* listAnswer(head: object, events: readonly Event[], moreOf: (event: Eve
   return ']}\n'
 }
 
-function annexFields(annex: Annex | undefined, hasNote: boolean): string {
+function annexFields(annex: EventMetadata | undefined, hasNote: boolean): string {
   if (annex === undefined) return ''
   const { timeMs, author, transaction } = annex
   const byline = `,"time":"${jsonTime(timeMs)}"${author === '' ? '' : `,"author":${jsonString(author)}`}`

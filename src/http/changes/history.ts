@@ -4,7 +4,7 @@
  * Owns: the query, the size of a page, and that nobody sees a key here that they could not read or list.
  */
 
-import { type Event, eventChars, matchesPast } from '../../store/events/event.ts'
+import { type Event, eventChars, matchesPastEvent } from '../../store/events/event.ts'
 import { isBelow, isHiddenBelow } from '../../store/tree/path.ts'
 import type { Rights } from '../access/rights.ts'
 import type { Call } from './call.ts'
@@ -28,7 +28,8 @@ export async function serveHistory(call: Call, query: HistoryQuery, past: Past):
   const documents = new DocumentKeys(path, call.member.store.tree)
   let chars = 0
   const more = await past.search(before, (event) => {
-    const shown = matchesPast(path, true, event) || documents.shows(event) ? shownOf(event, path, rights) : undefined
+    const shown =
+      matchesPastEvent(path, true, event) || documents.shows(event) ? shownOf(event, path, rights) : undefined
     if (shown === undefined) return call.reply.raw.destroyed
     if (events.length === limit || chars >= PAGE_CHARS_MAX) return true
     events.push(shown)
@@ -40,12 +41,12 @@ export async function serveHistory(call: Call, query: HistoryQuery, past: Past):
 
 /** Of an event that concerns `path`. That of a directory above it is shown only if it took something of `path` along, or may have. */
 function shownOf(event: Event, path: string, rights: Rights): Event | undefined {
-  const { annex, node } = event
+  const { metadata, node } = event
   const isAbove = isBelow(node.key, path)
   if (!isAbove && !rights.may('read', node.key)) return undefined
-  if (annex?.removed === undefined) return event
-  const removed = annex.removed.filter(
+  if (metadata?.removed === undefined) return event
+  const removed = metadata.removed.filter(
     ({ key }) => (key === path || (isBelow(path, key) && !isHiddenBelow(path, key))) && rights.may('read', key),
   )
-  return isAbove && removed.length === 0 ? undefined : { ...event, annex: { ...annex, removed } }
+  return isAbove && removed.length === 0 ? undefined : { ...event, metadata: { ...metadata, removed } }
 }

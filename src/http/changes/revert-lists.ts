@@ -8,7 +8,7 @@
 import { below, type DocumentNode, parentOf, upFrom } from '../../document/node.ts'
 import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/shape.ts'
 import type { KeyCondition } from '../../store/commands/command.ts'
-import { isLasting } from '../../store/events/event.ts'
+import { changesPermanentKey } from '../../store/events/event.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { Past } from './past.ts'
 import { type KeyStory, SHAPE_CHARS_MAX, type Tree } from './revert-plan.ts'
@@ -91,12 +91,12 @@ async function changedAfter(index: number, matters: (key: string) => boolean, pa
   const old = new Map<string, OldKey | undefined>()
   await past.search(Number.POSITIVE_INFINITY, (event) => {
     if (event.index <= index) return true
-    if (!isLasting(event)) return false
-    const { node, prevNode, annex } = event
+    if (!changesPermanentKey(event)) return false
+    const { node, prevNode, metadata } = event
     // A directory comes into being without an event of its own.
     const wasThere = prevNode !== undefined && prevNode.createdIndex <= index && prevNode.expirationMs === undefined
     if (matters(node.key)) old.set(node.key, wasThere ? prevNode : undefined)
-    for (const removed of annex?.removed ?? []) if (matters(removed.key)) old.set(removed.key, removed)
+    for (const removed of metadata?.removed ?? []) if (matters(removed.key)) old.set(removed.key, removed)
     return false
   })
   return old

@@ -9,7 +9,7 @@ import { decodeShape, encodeShape, isShapeKey, revertedShape } from '../../docum
 import type { KeyCondition, TransactionChange } from '../../store/commands/command.ts'
 import { type Event, isRemoval } from '../../store/events/event.ts'
 import type { Keyspace } from '../../store/tree/keyspace.ts'
-import { type Node, type NodeView, shownIndex } from '../../store/tree/node.ts'
+import { type Node, type NodeView, visibleModifiedIndex } from '../../store/tree/node.ts'
 import { parentPath, ROOT } from '../../store/tree/path.ts'
 import { makeTtl } from '../keys/parse.ts'
 
@@ -41,9 +41,9 @@ export function storiesOf(events: readonly Event[]): ReadonlyMap<string, KeyStor
     else story.after = after
   }
   for (const event of events) {
-    const { node, prevNode, annex } = event
+    const { node, prevNode, metadata } = event
     note(node.key, prevNode && contentOf(prevNode), isRemoval(event) ? undefined : contentOf(node))
-    for (const { key, value } of annex?.removed ?? []) note(key, { value, ttlSeconds: undefined }, undefined)
+    for (const { key, value } of metadata?.removed ?? []) note(key, { value, ttlSeconds: undefined }, undefined)
     if (isRemoval(event)) continue
     for (let above = parentPath(node.key); above !== ROOT; above = parentPath(above)) {
       const story = stories.get(above)
@@ -160,7 +160,7 @@ function setOf(path: string, { value, ttlSeconds }: Content, now: Node | undefin
 }
 
 function stillAsNow(path: string, node: Node | undefined): KeyCondition {
-  const prevIndex = node && shownIndex(node)
+  const prevIndex = node && visibleModifiedIndex(node)
   return { path, prevExist: node !== undefined, prevIndex, prevValue: undefined, unchangedSince: undefined }
 }
 

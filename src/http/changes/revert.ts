@@ -6,7 +6,7 @@
 
 import { ErrorCode } from '../../api.ts'
 import type { TransactionChange } from '../../store/commands/command.ts'
-import { type Event, isRemoval, matchesPast } from '../../store/events/event.ts'
+import { type Event, isRemoval, matchesPastEvent } from '../../store/events/event.ts'
 import type { Keyspace } from '../../store/tree/keyspace.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { Rights } from '../access/rights.ts'
@@ -26,7 +26,7 @@ export async function serveRevert(call: Call, { index, note: given, dryRun }: Re
   const events = await eventsOf(index, past, rights)
   const written = storiesOf(events)
   for (const key of written.keys()) demandReading(rights, key)
-  const transaction = events[0]?.annex?.transaction
+  const transaction = events[0]?.metadata?.transaction
   const { firstIndex = index, lastIndex = index } = transaction ?? {}
 
   const change = { stories: written, lastIndex, isTransaction: transaction !== undefined }
@@ -69,7 +69,7 @@ export async function serveRevert(call: Call, { index, note: given, dryRun }: Re
 /** All events of the change, in order. @throws Refused */
 async function eventsOf(index: number, past: Past, rights: Rights): Promise<readonly Event[]> {
   const found = await past.find(index + 1, () => true)
-  const transaction = found?.annex?.transaction
+  const transaction = found?.metadata?.transaction
   if (found === undefined || (transaction?.lastIndex ?? found.index) < index) {
     throw new Refused(ErrorCode.eventIndexCleared, `the history has no change at index ${index}`)
   }
@@ -84,7 +84,7 @@ async function eventsOf(index: number, past: Past, rights: Rights): Promise<read
       throw new Refused(ErrorCode.eventIndexCleared, `the history has only a part of the transaction at index ${index}`)
     }
   }
-  if (events.some((event) => removesDirectory(event) && event.annex?.removed === undefined)) {
+  if (events.some((event) => removesDirectory(event) && event.metadata?.removed === undefined)) {
     throw cannot(index, 'it removed a directory whose keys were not kept; restore them from a backup')
   }
   return events.reverse()
@@ -117,10 +117,13 @@ async function conflict(
   { past, rights, lastIndex, storeIndex }: Context,
   remark = '',
 ): Promise<Refused> {
-  const last = await past.find(storeIndex + 1, (event) => event.index <= lastIndex || matchesPast(key, isBelow, event))
+  const last = await past.find(
+    storeIndex + 1,
+    (event) => event.index <= lastIndex || matchesPastEvent(key, isBelow, event),
+  )
   const event = last !== undefined && last.index > lastIndex ? last : undefined
   const changedKey = isBelow && event !== undefined && rights.may('read', event.node.key) ? event.node.key : key
-  const { author, timeMs } = event?.annex ?? {}
+  const { author, timeMs } = event?.metadata ?? {}
   const changed = {
     key: changedKey,
     index: event?.index,

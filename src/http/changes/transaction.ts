@@ -5,7 +5,7 @@
  */
 
 import type { TransactionCommand } from '../../store/commands/command.ts'
-import type { Failure } from '../../store/commands/outcome.ts'
+import type { CommandFailure } from '../../store/commands/outcome.ts'
 import type { Event } from '../../store/events/event.ts'
 import { Refused } from '../keys/refused.ts'
 import type { Call } from './call.ts'
@@ -34,7 +34,10 @@ export async function commit(call: Call, command: TransactionCommand): Promise<v
   call.answer(index, eventsAnswer({ index }, withFewRefreshedBytes(outcome.events as readonly Event[])))
 }
 
-function refusalOf({ conditions, changes }: TransactionCommand, { code, cause, storeIndex, part }: Failure): Refused {
+function refusalOf(
+  { conditions, changes }: TransactionCommand,
+  { code, cause, storeIndex, part }: CommandFailure,
+): Refused {
   const position = part?.position ?? 0
   const condition = part?.list === 'conditions' ? conditions[position] : undefined
   if (condition === undefined) {

@@ -6,7 +6,7 @@
 
 import { ERRORS } from '../../api.ts'
 import type { KeyQuestion } from '../../auth/access.ts'
-import type { Failure } from '../../store/commands/outcome.ts'
+import type { CommandFailure } from '../../store/commands/outcome.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { cleanPath } from '../../store/tree/path.ts'
 import type { Denial, Permit } from '../access/permit.ts'
@@ -239,7 +239,7 @@ export class KeysHandler {
     }
   }
 
-  #sendLongFailure(exchange: Exchange<RoutedClient>, { code, cause, storeIndex }: Failure): void {
+  #sendLongFailure(exchange: Exchange<RoutedClient>, { code, cause, storeIndex }: CommandFailure): void {
     const { status, message } = ERRORS[code]
     const pairs = errorPairs(this.#context.member, storeIndex)
     this.#sendLong(exchange, status, pairs, renderErrorInPieces(code, message, cause, storeIndex))

@@ -5,7 +5,7 @@
  * Written by hand because it is most of what a GET costs: no object is built, and text without specials is not touched.
  */
 import type { Event } from '../../store/events/event.ts'
-import { type Node, type NodeView, shownIndex, ttlSeconds } from '../../store/tree/node.ts'
+import { type Node, type NodeView, ttlSeconds, visibleModifiedIndex } from '../../store/tree/node.ts'
 import type { Pieces } from './pieces.ts'
 
 /** What Go's encoder escapes. U+FFFD is here because it stands for a byte that was no UTF-8. */
@@ -89,7 +89,7 @@ export function renderNode(node: Node, clockMs: number): string {
 
 /** `closeNode` for a node of the tree. */
 export function closeTreeNode(node: Node): string {
-  return closeNode(shownIndex(node), node.createdIndex)
+  return closeNode(visibleModifiedIndex(node), node.createdIndex)
 }
 
 /** `openNode` for a node of the tree. */

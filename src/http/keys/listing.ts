@@ -5,7 +5,7 @@
  * node's text (json), sending the pieces (pieces).
  */
 import type { ServerResponse } from 'node:http'
-import type { Listing } from '../../store/tree/listing.ts'
+import type { DirectoryListing } from '../../store/tree/listing.ts'
 import { sortListing, takeListing } from '../../store/tree/listing.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { HeaderPairs } from '../access/cors.ts'
@@ -65,7 +65,7 @@ export function listingText(request: Omit<ListingRequest, 'pairs'>): string {
   }
 }
 
-function* renderListing(request: Omit<ListingRequest, 'pairs'>, listing: Listing): Pieces {
+function* renderListing(request: Omit<ListingRequest, 'pairs'>, listing: DirectoryListing): Pieces {
   if (request.sorted) {
     for (const _ of sortListing(listing)) yield ''
   }
@@ -104,10 +104,10 @@ function* renderListing(request: Omit<ListingRequest, 'pairs'>, listing: Listing
 
 interface Level {
   readonly node: Node
-  readonly listing: Listing
+  readonly listing: DirectoryListing
   at: number
 }
 
-function open(node: Node, listing: Listing): Level | undefined {
+function open(node: Node, listing: DirectoryListing): Level | undefined {
   return listing.nodes.length === 0 ? undefined : { node, listing, at: 0 }
 }

@@ -10,7 +10,7 @@ import type { Socket } from 'node:net'
 import { ACCESS_UNCONFIRMED, ERRORS, ErrorCode } from '../../api.ts'
 import type { KeyQuestion } from '../../auth/access.ts'
 import { FOUNDING_HEADER } from '../../platform/cluster-identity.ts'
-import type { Failure } from '../../store/commands/outcome.ts'
+import type { CommandFailure } from '../../store/commands/outcome.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { Caller } from '../access/caller.ts'
@@ -91,7 +91,7 @@ export function errorAnswer(member: MemberPort, code: ErrorCode, cause: string, 
 }
 
 /** A store error, a cluster failure such as a timeout, or a right that was lost meanwhile. */
-export function refusedAnswer(member: MemberPort, refused: Failure | Refusal | Denial): Answer {
+export function refusedAnswer(member: MemberPort, refused: CommandFailure | Refusal | Denial): Answer {
   if ('denied' in refused) return deniedAnswer(member, refused.denied)
   if ('condition' in refused) return errorAnswer(member, ErrorCode.raftInternal, causeOf(refused), 0)
   return errorAnswer(member, refused.code, refused.cause, refused.storeIndex)

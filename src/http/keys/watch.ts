@@ -8,7 +8,7 @@
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { ErrorCode } from '../../api.ts'
-import type { WatchAnswer } from '../../store/watches/watch.ts'
+import type { WatchResult } from '../../store/watches/watch.ts'
 import type { Watcher } from '../../store/watches/watcher.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import { endWithClient } from '../connections/half-close.ts'
@@ -111,7 +111,7 @@ export class Watches {
     for (const response of this.#open) response.destroy()
   }
 
-  #answerAtOnce(answer: Exclude<WatchAnswer, { kind: 'registered' }>, socket: Socket): Answer {
+  #answerAtOnce(answer: Exclude<WatchResult, { kind: 'registered' }>, socket: Socket): Answer {
     const member = this.#member
     this.#places.give(socket)
     if (answer.kind === 'full') return overloadAnswer(member, 'watchersMax')

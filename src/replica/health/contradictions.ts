@@ -4,15 +4,15 @@
  * Owns: the alarm, and its end. Leaves to the core what each of the two members does (`raft/log-conflict.ts`).
  */
 import type { LogConflict } from '../../raft/raft.ts'
-import type { MemberList } from '../../store/tree/members.ts'
+import type { StoredMemberList } from '../../store/tree/members.ts'
 import type { Alarms } from './alarms.ts'
 
 export class Contradictions {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>
-  readonly #members: Pick<MemberList, 'get'>
+  readonly #members: Pick<StoredMemberList, 'get'>
   #noted: LogConflict | undefined
 
-  constructor(alarms: Pick<Alarms, 'raise' | 'clear'>, members: Pick<MemberList, 'get'>) {
+  constructor(alarms: Pick<Alarms, 'raise' | 'clear'>, members: Pick<StoredMemberList, 'get'>) {
     this.#alarms = alarms
     this.#members = members
   }

@@ -9,7 +9,7 @@
  */
 import type { Raft, RaftStatus } from '../../raft/raft.ts'
 import type { Index, MemberId, Proposal } from '../../raft/types.ts'
-import type { MemberList } from '../../store/tree/members.ts'
+import type { StoredMemberList } from '../../store/tree/members.ts'
 import type { MemberChange } from '../membership/member-entry.ts'
 
 export interface PromotionSettings {
@@ -33,7 +33,7 @@ export class LearnerPromotion {
   /** Once a tick, where there are learners: proposes what is due if this member leads. */
   tend(
     raft: Pick<Raft, 'status' | 'propose'>,
-    members: MemberList,
+    members: StoredMemberList,
     nowMs: number,
     number: (change: MemberChange) => Proposal,
   ): void {
@@ -47,7 +47,7 @@ export class LearnerPromotion {
     if (change !== undefined) raft.propose([number(change)])
   }
 
-  #due(status: RaftStatus, members: MemberList, nowMs: number): MemberChange | undefined {
+  #due(status: RaftStatus, members: StoredMemberList, nowMs: number): MemberChange | undefined {
     const { roundMs, farewellMs } = this.#settings
     if (nowMs - this.#roundMs > roundMs) {
       this.#roundIndex = status.commitIndex

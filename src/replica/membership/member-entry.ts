@@ -10,7 +10,7 @@
 import assert from 'node:assert'
 import { type MemberId, type Membership, type MembershipChange, memberId } from '../../raft/types.ts'
 import type { Command } from '../../store/commands/command.ts'
-import type { MemberList } from '../../store/tree/members.ts'
+import type { StoredMemberList } from '../../store/tree/members.ts'
 
 /** Asked for by an operator, or for a disk that wants a seat (`admission/seats.ts`). */
 export type MemberRequest =
@@ -90,7 +90,7 @@ export function decodeMemberChange(data: Uint8Array): MemberChange {
 export function refusalOf(
   change: MemberChange,
   membership: Membership,
-  members: MemberList,
+  members: StoredMemberList,
 ): MemberRefusal | undefined {
   const { id } = change
   const { voters } = membership

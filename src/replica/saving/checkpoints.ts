@@ -1,7 +1,7 @@
 /**
  * When the state is saved, and who waits for it.
  *
- * Owns: the count of what no checkpoint holds, and up to where the log may go. Leaves to others: what a cut is (store/saving/cut.ts), writing it
+ * Owns: the count of what no checkpoint holds, and up to where the log may go. Leaves to others: what a cut is (store/saving/state-capture.ts), writing it
  * (`driver.ts`).
  */
 import type { Entry, Index, Membership } from '../../raft/types.ts'
@@ -24,7 +24,7 @@ const OVERDUE = 4
  */
 export type CheckpointRoom = 'enough' | 'keysOnly' | 'none'
 
-const NO_HISTORY: Checkpoint['keptBounds'] = { eventsMax: 0, bytesMax: 0 }
+const NO_HISTORY: Checkpoint['retentionBounds'] = { eventsMax: 0, bytesMax: 0 }
 
 export interface PendingCheckpoint extends Checkpoint {
   /** @param isSaved what `Disk.checkpoint` has answered. */
@@ -97,13 +97,13 @@ export class Checkpoints {
       return undefined
     }
     if (room === 'keysOnly') store.history.clear(store.storeIndex)
-    const cut = store.cut(this.#needsWhole)
-    const keptBounds = room === 'keysOnly' ? NO_HISTORY : cut.keptBounds
+    const cut = store.captureCheckpoint(this.#needsWhole)
+    const keptBounds = room === 'keysOnly' ? NO_HISTORY : cut.retentionBounds
     this.#needsWhole = false
     this.#entries = 0
     this.#bytes = 0
     this.#underWay += 1
-    return { ...cut, keptBounds, membership, ended: (isSaved) => this.#ended(cut, isSaved, waiting) }
+    return { ...cut, retentionBounds: keptBounds, membership, ended: (isSaved) => this.#ended(cut, isSaved, waiting) }
   }
 
   /**
@@ -119,7 +119,11 @@ export class Checkpoints {
     return Math.max(this.#entries / entries, Math.max(this.#bytes, nodeBytes) / bytes)
   }
 
-  #ended({ marks, isWhole, saved }: Omit<Checkpoint, 'membership'>, isSaved: boolean, waiting: (() => void)[]): void {
+  #ended(
+    { marks, isFull: isWhole, saved }: Omit<Checkpoint, 'membership'>,
+    isSaved: boolean,
+    waiting: (() => void)[],
+  ): void {
     this.#underWay -= 1
     saved()
     if (!isSaved) {

@@ -17,7 +17,7 @@ export async function saveState(
   staging?: Staging,
 ): Promise<void> {
   const { identity, hardState, logStart, membership, entries } = raft
-  const cut = store.cut(staging === undefined)
+  const cut = store.captureCheckpoint(staging === undefined)
   const generation = await (staging ?? disk.stage(true)).finish({ ...cut, membership })
   await disk.write({ facts: { identity, hardState, logStart, generation, ...facts }, entries, startsAnew: true }, true)
   cut.saved()

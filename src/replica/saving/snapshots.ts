@@ -7,14 +7,14 @@
 import type { InstallSnapshot } from '../../raft/message.ts'
 import type { Membership } from '../../raft/types.ts'
 import type { StoreOptions } from '../../store/options.ts'
-import type { Marks } from '../../store/saving/rows.ts'
+import type { StateMetadata } from '../../store/saving/rows.ts'
 import { receiveState, sendState } from '../../store/saving/snapshot.ts'
 import type { Disk } from '../disk.ts'
 import type { Replica } from '../replica.ts'
 
 /** The state of one moment. */
 export interface OpenState {
-  readonly marks: Marks
+  readonly marks: StateMetadata
   readonly membership: Membership
   /** To be read once. The disk keeps the past events of that moment until reading ends. */
   readonly chunks: AsyncIterable<Buffer>
@@ -30,7 +30,7 @@ export interface OutgoingSnapshot {
 
 /** Nodes come from memory, so damage on this disk never reaches another member or a backup. */
 export function openState({ store, members }: Replica, disk: Disk, pause: () => Promise<void>): OpenState {
-  const image = store.image()
+  const image = store.captureImage()
   const history = disk.holdHistory()
   async function* chunks(): AsyncIterable<Buffer> {
     try {
@@ -75,7 +75,7 @@ export async function stageIncoming(
     const store = await receiveState(chunks, staging, options)
     const { index, term, stampMs, membership } = message.snapshot
     if (store.appliedIndex !== index || store.appliedTerm !== term || store.clockMs !== stampMs) return false
-    const generation = await staging.finish({ ...store.cut(), membership })
+    const generation = await staging.finish({ ...store.captureCheckpoint(), membership })
     accepted = await new Promise<boolean>((resolve) => replica.installStaged(message, { generation, store }, resolve))
     return accepted
   } finally {

@@ -71,7 +71,9 @@ export function bootstrap(
     .sort((a, b) => compareMemberIds(a.id, b.id))
   const membership: Membership = { voters: founders.map(({ id }) => id), learners: [] }
   const store = new StateMachine(options)
-  store.found(founders.map((founder) => ({ kind: 'putMember', ...founder, name: undefined, clientUrls: undefined })))
+  store.addInitialMembers(
+    founders.map((founder) => ({ kind: 'putMember', ...founder, name: undefined, clientUrls: undefined })),
+  )
   store.apply({ index: FOUNDING_INDEX, term: 0, stampMs: 0 }, undefined)
   const logStart: SnapshotMeta = { index: FOUNDING_INDEX, term: 0, stampMs: 0, membership }
   return {

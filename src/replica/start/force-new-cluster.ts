@@ -13,7 +13,7 @@ import type { Command } from '../../store/commands/command.ts'
 import { decodeCommand } from '../../store/commands/command-codec.ts'
 import { UNCONDITIONAL } from '../../store/commands/fence.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
-import { leaveGap } from '../../store/tree/index-gaps.ts'
+import { addIndexGap } from '../../store/tree/index-gaps.ts'
 import type { FactChanges, Facts, RaftState } from '../disk.ts'
 import { decodeMemberChange, refusalOf, storeCommandOf } from '../membership/member-entry.ts'
 import { loneRoster, type RosterData } from '../membership/roster.ts'
@@ -72,7 +72,7 @@ export function refound(raft: RaftState, store: StateMachine, peerUrls: readonly
     if (entry.kind === EntryKind.membership) store.apply(entry, commandOfChange(entry, store, self))
     else store.apply(entry, entry.kind === EntryKind.command ? decodeCommand(entry.data) : undefined)
   }
-  leaveGap(store.tree, store.storeIndex + RECOVERY_GAP)
+  addIndexGap(store.tree, store.storeIndex + RECOVERY_GAP)
   const others = store.members.list().filter(({ id }) => id !== self)
   for (const { id } of others) applyNext(store, { kind: 'removeMember', id })
   applyNext(store, { kind: 'putMember', id: self, peerUrls, name: undefined, clientUrls: undefined })

@@ -19,7 +19,7 @@ export function joining(
   options: StoreOptions,
 ): MemberState {
   const store = new StateMachine(options)
-  store.found(
+  store.addInitialMembers(
     members.map(({ id, name, peerURLs, clientURLs }) => ({
       kind: 'putMember',
       id,

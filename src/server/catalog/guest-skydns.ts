@@ -25,9 +25,9 @@ export class GuestSkydns implements SkydnsSource {
     this.#store = store
     this.#records = new AuthRecords(() => store.auth)
     const observer: StoreObserver = {
-      happened: ({ node }) => void (node.key.startsWith(SKYDNS) && onChange()),
-      rightsChanged: onChange,
-      replaced: onChange,
+      onEvent: ({ node }) => void (node.key.startsWith(SKYDNS) && onChange()),
+      onAuthChanged: onChange,
+      onSnapshotInstalled: onChange,
     }
     store.observers.add(observer)
     signal.addEventListener('abort', () => store.observers.delete(observer), { once: true })

@@ -37,9 +37,9 @@ export class KeyIndexes implements KeyIndexesPort {
   readonly #changedDirectories = new Map<string, number>()
 
   readonly #observer: StoreObserver = {
-    happened: (event) => this.#happened(event),
-    rightsChanged: () => this.#wakeSoon(this.#listeners),
-    replaced: () => {
+    onEvent: (event) => this.#happened(event),
+    onAuthChanged: () => this.#wakeSoon(this.#listeners),
+    onSnapshotInstalled: () => {
       this.#changedDirectories.clear()
       for (const range of this.#table.values()) range.index = undefined
       this.#wakeSoon(this.#listeners)

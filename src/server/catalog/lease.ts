@@ -5,7 +5,7 @@
  * So this learns from how its deadline moves. All times are on the replicated clock.
  */
 import type { ServiceInstance } from '../../catalog/record.ts'
-import type { History } from '../../store/events/history.ts'
+import type { EventHistory } from '../../store/events/history.ts'
 import type { Node } from '../../store/tree/node.ts'
 
 /** An instance is overdue after so many of its intervals without a renewal. */
@@ -70,7 +70,7 @@ export class Lease {
     return this.deadlineMs - clockMs < this.marginMs
   }
 
-  note({ deadlineMs, createdIndex }: Node, isHeld: boolean, clockMs: number, history: History): void {
+  note({ deadlineMs, createdIndex }: Node, isHeld: boolean, clockMs: number, history: EventHistory): void {
     if (this.#isFollowed && deadlineMs !== this.deadlineMs && !isHeld) {
       this.ttlMs = deadlineMs - clockMs
       const intervalMs = deadlineMs - this.deadlineMs
@@ -88,7 +88,7 @@ export class Lease {
   }
 
   /** Only the event tells whether a key was made with `prevExist=false`. */
-  #noteOrigin(createdIndex: number, history: History): void {
+  #noteOrigin(createdIndex: number, history: EventHistory): void {
     const event = history.at(history.positionOf(createdIndex))
     if (event?.index === createdIndex && event.prevNode === undefined) {
       this.#origin = event.action === 'create' ? 'create' : 'set'

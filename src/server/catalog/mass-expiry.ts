@@ -10,7 +10,7 @@ import { setImmediate as nextPass } from 'node:timers/promises'
 import { mayGuest } from '../../auth/access.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import type { Log } from '../../platform/logger.ts'
-import { Level } from '../../store/commands/level.ts'
+import { FeatureLevel } from '../../store/commands/feature-level.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { Freshness } from '../health/freshness.ts'
 import type { HoldParts } from './holds.ts'
@@ -103,7 +103,7 @@ export class MassExpiry {
     const isFleetSilent = isMassExpiry(all)
     for (const [path, watched] of services) this.#judge(path, watched, isFleetSilent)
     this.#tell(all)
-    if (replica.roleView.role === 'leader' && replica.store.level >= Level.transactions) {
+    if (replica.roleView.role === 'leader' && replica.store.level >= FeatureLevel.transactions) {
       const { oldestIndex } = replica.store.members
       await writeHolds(this.#parts, {
         hold: holdMs === 0 ? [] : all.flatMap((census) => toHold(census, isFleetSilent, oldestIndex)),

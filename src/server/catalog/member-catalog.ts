@@ -69,12 +69,12 @@ export class MemberCatalog implements CatalogPort {
   #wasAsked = false
 
   readonly #observer: StoreObserver = {
-    happened: (event, removed) => this.#happened(event, removed),
-    rightsChanged: () => {
+    onEvent: (event, removed) => this.#happened(event, removed),
+    onAuthChanged: () => {
       this.#changed = undefined
       this.#workSoon()
     },
-    replaced: () => this.#readAll(),
+    onSnapshotInstalled: () => this.#readAll(),
   }
 
   constructor(store: StateMachine, room: Readonly<Room>) {

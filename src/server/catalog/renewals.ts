@@ -7,7 +7,7 @@
 import { META_NAME, readInstance, UNCONFIRMED_SUFFIX } from '../../catalog/layouts/services.ts'
 import { ReadBudget } from '../../catalog/read-budget.ts'
 import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
-import type { History } from '../../store/events/history.ts'
+import type { EventHistory } from '../../store/events/history.ts'
 import { isHiddenName } from '../../store/tree/children.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { Calm } from './calm.ts'
@@ -71,7 +71,7 @@ export class Renewals {
   }
 
   /** The census is empty until all instances have been read, which may take several looks. Undefined: there are more than `leasesMax`. */
-  look(directory: Node, clockMs: number, history: History, leasesMax: number): Census | undefined {
+  look(directory: Node, clockMs: number, history: EventHistory, leasesMax: number): Census | undefined {
     if (countsMore(directory, Math.min(leasesMax, LEASES_MAX))) return undefined
     if (this.#calm !== undefined) {
       const { proof, census } = this.#calm
@@ -100,7 +100,7 @@ export class Renewals {
     return new Calm(directory, marginMs)
   }
 
-  #count(directory: Node, clockMs: number, history: History): Census {
+  #count(directory: Node, clockMs: number, history: EventHistory): Census {
     this.#looks += 1
     this.isIdle = this.#leases.size === 0
     const marks = this.#marksIn(directory.children?.get(META_NAME))

@@ -5,7 +5,7 @@
  */
 import { META_NAME, UNCONFIRMED_SUFFIX } from '../../catalog/layouts/services.ts'
 import { type Event, isRemoval } from '../../store/events/event.ts'
-import type { History } from '../../store/events/history.ts'
+import type { EventHistory } from '../../store/events/history.ts'
 import { isHiddenName } from '../../store/tree/children.ts'
 import type { Node } from '../../store/tree/node.ts'
 
@@ -69,7 +69,7 @@ export interface LastChanges {
 }
 
 /** The tree cannot tell: heartbeats move the indexes of its nodes. The history leaves heartbeats out, and is the same on every member. */
-export function lastChangesIn(history: History): LastChanges {
+export function lastChangesIn(history: EventHistory): LastChanges {
   const byName = new Map<string, number>()
   // Clients of Consul take 0 for "do not wait".
   let floor = Math.max(1, history.memoryFrom - 1)

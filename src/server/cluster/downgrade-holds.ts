@@ -5,7 +5,7 @@
  */
 import { DOWNGRADE_HOLDS } from '../../api.ts'
 import type { KeyCommand } from '../../store/commands/command.ts'
-import { LEVEL_MAX } from '../../store/commands/level.ts'
+import { LEVEL_MAX } from '../../store/commands/feature-level.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import type { Config } from '../config/config.ts'
 

@@ -13,7 +13,7 @@ import { sameUrls } from '../../replica/admission/seeker.ts'
 import type { Identity } from '../../replica/disk.ts'
 import type { Objection, RosterData } from '../../replica/membership/roster.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { LEVEL_BASE, LEVEL_MAX } from '../../store/commands/level.ts'
+import { LEVEL_BASE, LEVEL_MAX } from '../../store/commands/feature-level.ts'
 import type { Config } from '../config/config.ts'
 import { OPTIONS } from '../config/options.ts'
 

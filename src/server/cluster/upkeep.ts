@@ -2,7 +2,7 @@
 import { every } from '../../platform/every.ts'
 import { sameUrls } from '../../replica/admission/seeker.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { firstReleaseOf, LEVEL_BASE } from '../../store/commands/level.ts'
+import { firstReleaseOf, LEVEL_BASE } from '../../store/commands/feature-level.ts'
 import { noteFounded } from '../config/member-folder.ts'
 import { OPTIONS } from '../config/options.ts'
 import type { MemberContext } from '../context.ts'

@@ -262,7 +262,7 @@ export class ConsistencyCheck implements ComparisonPort {
   #logPartings({ index, own, others }: Answers): void {
     for (const [id, other] of others) {
       if (other.digest === own.digest) continue
-      const { after, upTo } = own.landmarks.partingFrom(other)
+      const { after, upTo } = own.landmarks.findDivergence(other)
       const fields = { index, member: id, after, upTo }
       this.#parts.log.error(
         fields,

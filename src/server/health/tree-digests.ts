@@ -6,7 +6,7 @@
  */
 import { setTimeout as rest } from 'node:timers/promises'
 import type { Missed } from '../../peer/comparison.ts'
-import { Landmarks } from '../../store/checksums/landmarks.ts'
+import { ChecksumSamples } from '../../store/checksums/checksum-samples.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
 const WORK_MS = 1
@@ -14,7 +14,7 @@ const REST_PER_WORK = 4
 
 export interface OwnDigest {
   readonly digest: string
-  readonly landmarks: Landmarks
+  readonly landmarks: ChecksumSamples
 }
 
 export class TreeDigests {
@@ -41,7 +41,7 @@ export class TreeDigests {
     this.#current = new AbortController()
     const given = AbortSignal.any([signal, this.#current.signal])
     given.throwIfAborted()
-    const landmarks = new Landmarks()
+    const landmarks = new ChecksumSamples()
     const steps = await this.#stepsAt(index, landmarks, waitMsMax, given)
     return typeof steps === 'string' ? steps : { digest: await this.#finish(steps, given), landmarks }
   }
@@ -53,7 +53,7 @@ export class TreeDigests {
 
   #stepsAt(
     index: number,
-    landmarks: Landmarks,
+    landmarks: ChecksumSamples,
     waitMsMax: number,
     signal: AbortSignal,
   ): Promise<Generator<void, string, void> | Missed> {

@@ -24,7 +24,7 @@ import { seek } from '../../replica/admission/seek.ts'
 import { isForced } from '../../replica/start/force-new-cluster.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { StoreOptions } from '../../store/options.ts'
-import { seedNames } from '../../store/tree/children.ts'
+import { seedNameHashes } from '../../store/tree/children.ts'
 import { systemClock } from '../clock.ts'
 import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
@@ -66,7 +66,7 @@ export async function openData(
   loading?: Onlooker,
 ): Promise<MemberData> {
   const directory = resolve(config.dataDir)
-  seedNames(randomInt(2 ** 30))
+  seedNameHashes(randomInt(2 ** 30))
   await finishSalvage(directory)
   const noted = await readNote(directory)
   const isOfEtcd = holdsEtcd(directory)

@@ -1,7 +1,7 @@
 /**
  * What a cluster needs before a member serves its first request. Every member tries, and all but the first find it done.
  *
- * - The base level (`store/commands/level.ts`), so that no route has to check whether its command is enabled.
+ * - The base level (`store/commands/feature-level.ts`), so that no route has to check whether its command is enabled.
  * - With `--initial-root-token-hash`, authentication in a new cluster. With `--enforce-login` too, in any cluster that is open to guests.
  */
 
@@ -9,7 +9,7 @@ import { decideSecuring, isOpenToGuests } from '../../auth/flag.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { LEVEL_BASE } from '../../store/commands/level.ts'
+import { LEVEL_BASE } from '../../store/commands/feature-level.ts'
 import type { Config } from '../config/config.ts'
 
 /** One attempt, for a member that is caught up. @param done Gets whether clients may be served. */

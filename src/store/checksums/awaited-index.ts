@@ -1,13 +1,15 @@
-/** Who waits for the state at one applied index, since states of members can be compared only at an equal one. One may wait at a time. */
+/** Lets one caller at a time wait for an exact applied index. The states of members can be compared only at the same index. */
 
-/** Not exact: the state has passed that index, or somebody else waits now. Must be quick and write nothing. */
-export type Reached = (isExact: boolean) => void
+/**
+ * `isExact` is false if the state has passed the index, or another caller replaced this one. The callback must be fast, and must not write.
+ */
+export type OnIndexReached = (isExact: boolean) => void
 
 export class AwaitedIndex {
-  #awaited: { readonly index: number; readonly reached: Reached } | undefined
+  #awaited: { readonly index: number; readonly reached: OnIndexReached } | undefined
 
-  /** @returns Ends the waiting. */
-  wait(index: number, reached: Reached, appliedIndex: number): () => void {
+  /** @returns A function that cancels the wait. */
+  wait(index: number, reached: OnIndexReached, appliedIndex: number): () => void {
     const awaited = { index, reached }
     this.#awaited?.reached(false)
     this.#awaited = awaited

@@ -1,27 +1,26 @@
 /**
- * One short text that stands for a whole state, to compare members by.
+ * Computes a digest of the whole state, for comparing members. It is not meant for security, and is never stored.
  *
- * Owns: what goes into it and in which order; taking references in one step, so that a member that serves may hash in slices
- * while the tree moves on. Not a hash for security, and never stored.
+ * Node references are captured in one step, so a serving member can hash them in slices while the tree changes.
  */
 import { createHash } from 'node:crypto'
 import type { Keyspace } from '../tree/keyspace.ts'
-import { compareUtf8, type Listing, takeListing } from '../tree/listing.ts'
+import { compareUtf8, type DirectoryListing, takeListing } from '../tree/listing.ts'
 import type { Node } from '../tree/node.ts'
 import { RESERVED_ROOT, ROOT } from '../tree/path.ts'
-import type { Landmarks } from './landmarks.ts'
+import type { ChecksumSamples } from './checksum-samples.ts'
 
 /** Nodes hashed in one step. */
 const NODES_PER_STEP = 256
-/** A step also ends after so much text. With long values, that of 256 nodes would take twice the memory of the values. */
+/** A step also ends after this much text. With long values, the text of 256 nodes would take twice the memory of the values. */
 const CHARS_PER_STEP = 256 * 1024
 /** Nodes of one directory that are sorted at once. */
-const RUN = 2048
+const SORT_RUN_LENGTH = 2048
 
 /** A subtree at one moment. */
-interface Taken {
+interface CapturedSubtree {
   readonly root: Node
-  readonly listing: Listing
+  readonly listing: DirectoryListing
 }
 
 /** Digests both subtrees, names in order, with the store index and the replicated clock. Hex. */
@@ -34,29 +33,29 @@ export function digestTree(tree: Keyspace, clockMs: number): string {
 }
 
 /**
- * The same of this moment, in steps of a millisecond or so: each `next` does one, the last returns the digest.
+ * Computes the digest of the current state in steps of about a millisecond. Each `next` does one step, and the last returns the digest.
  *
- * @param landmarks Filled on the way.
+ * @param samples Receives intermediate checksums.
  */
-export function digestSteps(tree: Keyspace, clockMs: number, landmarks?: Landmarks): Generator<void, string, void> {
-  const taken = [ROOT, RESERVED_ROOT].map((path) => {
+export function digestSteps(tree: Keyspace, clockMs: number, samples?: ChecksumSamples): Generator<void, string, void> {
+  const subtrees = [ROOT, RESERVED_ROOT].map((path) => {
     const root = tree.find(path) as Node
     return { root, listing: takeListing(root, { recursive: true, hidden: true }) }
   })
-  return digestTaken(`${tree.storeIndex} ${clockMs}\n`, taken, landmarks)
+  return digestSubtrees(`${tree.storeIndex} ${clockMs}\n`, subtrees, samples)
 }
 
-function* digestTaken(
-  head: string,
-  taken: readonly Taken[],
-  landmarks: Landmarks | undefined,
+function* digestSubtrees(
+  header: string,
+  subtrees: readonly CapturedSubtree[],
+  samples: ChecksumSamples | undefined,
 ): Generator<void, string, void> {
-  const hash = createHash('sha256').update(head)
+  const hash = createHash('sha256').update(header)
   let text = ''
   let nodes = 0
   let chars = 0
-  for (const { root, listing } of taken) {
-    text += describe(root)
+  for (const { root, listing } of subtrees) {
+    text += serializeNode(root)
     const levels = [{ listing, next: yield* inOrder(listing.nodes) }]
     for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
       const node = level.next()
@@ -64,14 +63,14 @@ function* digestTaken(
         levels.pop()
         continue
       }
-      text += describe(node)
+      text += serializeNode(node)
       const below = level.listing.below?.get(node)
       if (below !== undefined) levels.push({ listing: below, next: yield* inOrder(below.nodes) })
       nodes += 1
       const isLong = chars + text.length >= CHARS_PER_STEP
-      if (!isLong && nodes % Math.min(landmarks?.spacing ?? NODES_PER_STEP, NODES_PER_STEP) !== 0) continue
+      if (!isLong && nodes % Math.min(samples?.spacing ?? NODES_PER_STEP, NODES_PER_STEP) !== 0) continue
       hash.update(text)
-      landmarks?.add(text, nodes, node.key)
+      samples?.add(text, nodes, node.key)
       chars += text.length
       text = ''
       if (!isLong && nodes % NODES_PER_STEP !== 0) continue
@@ -83,22 +82,22 @@ function* digestTaken(
 }
 
 /** The next node; undefined at the end. */
-type Source = () => Node | undefined
+type NodeSource = () => Node | undefined
 
 /**
- * Nodes by their keys, in byte order. What is longer than a run is merged on the way, by a tree of merges of two: a sorted copy of a
- * million would have to be got from the system at once, which can hold the loop for longer than anything else here.
+ * Returns the nodes in byte order of their keys. Sorted runs are merged lazily, by a binary tree of merges. A sorted copy of a million
+ * nodes would need one large allocation, which can block the event loop for longer than any other step here.
  */
-function* inOrder(nodes: readonly Node[]): Generator<void, Source, void> {
-  let sources: Source[] = []
-  for (let start = 0; start < nodes.length; start += RUN) {
+function* inOrder(nodes: readonly Node[]): Generator<void, NodeSource, void> {
+  let sources: NodeSource[] = []
+  for (let start = 0; start < nodes.length; start += SORT_RUN_LENGTH) {
     if (start > 0) yield
-    sources.push(sourceOf(nodes.slice(start, start + RUN).sort((a, b) => compareUtf8(a.key, b.key))))
+    sources.push(sourceOf(nodes.slice(start, start + SORT_RUN_LENGTH).sort((a, b) => compareUtf8(a.key, b.key))))
   }
   while (sources.length > 1) {
-    const merged: Source[] = []
+    const merged: NodeSource[] = []
     for (let at = 0; at < sources.length; at += 2) {
-      const [left, right] = sources.slice(at, at + 2) as [Source, Source?]
+      const [left, right] = sources.slice(at, at + 2) as [NodeSource, NodeSource?]
       merged.push(right === undefined ? left : merge(left, right))
     }
     sources = merged
@@ -106,12 +105,12 @@ function* inOrder(nodes: readonly Node[]): Generator<void, Source, void> {
   return sources[0] ?? (() => undefined)
 }
 
-function sourceOf(run: readonly Node[]): Source {
+function sourceOf(run: readonly Node[]): NodeSource {
   let at = 0
   return () => run[at++]
 }
 
-function merge(left: Source, right: Source): Source {
+function merge(left: NodeSource, right: NodeSource): NodeSource {
   let a = left()
   let b = right()
   return () => {
@@ -123,7 +122,7 @@ function merge(left: Source, right: Source): Source {
   }
 }
 
-function describe(node: Node): string {
+function serializeNode(node: Node): string {
   const { key, value, dir, createdIndex, modifiedIndex, deadlineMs, expirationMs } = node
   const due = deadlineMs === 0 ? [] : [deadlineMs, expirationMs]
   return `${JSON.stringify([key, dir, value, createdIndex, modifiedIndex, ...due])}\n`

@@ -1,8 +1,7 @@
 /**
- * Every replicated command.
+ * The types of all replicated commands. `command-codec.ts` encodes them.
  *
- * Owns: what a log entry can ask of the store. Leaves to others: the bytes (`command-codec.ts`). A new command is a
- * variant here, a case in `state-machine.ts` and a row in `command-table.ts`.
+ * A new command needs a variant here, a case in `state-machine.ts` and a row in `command-table.ts`.
  */
 
 /**
@@ -65,9 +64,9 @@ export interface CompareAndSwapCommand {
 export interface DeleteCommand {
   readonly kind: 'delete'
   readonly path: string
-  /** An empty directory may go. */
+  /** Allows deleting an empty directory. */
   readonly dir: boolean
-  /** A directory goes with all that is in it. */
+  /** Allows deleting a directory with all its contents. */
   readonly recursive: boolean
 }
 
@@ -94,7 +93,7 @@ export interface ExpireCommand {
   readonly term: number
 }
 
-/** Notes a member's attributes in the reserved subtree. `undefined` fields stay as they are. */
+/** Stores a member's attributes in the reserved subtree. `undefined` fields stay as they are. */
 export interface PutMemberCommand {
   readonly kind: 'putMember'
   readonly id: string
@@ -112,25 +111,25 @@ export interface RemoveMemberCommand {
 /** Most puts that one auth command may hold: enabling needs two. */
 export const AUTH_PUTS_MAX = 8
 
-/** One record of the auth subtree: `users/NAME`, `roles/NAME`, `tokens/ID` or `enabled`. Undefined takes it away. */
+/** One record of the auth subtree: `users/NAME`, `roles/NAME`, `tokens/ID` or `enabled`. An undefined value deletes it. */
 export interface AuthPut {
   readonly key: string
   readonly value: string | undefined
 }
 
 /**
- * Changes users, roles or the auth flag, all puts or none. Carried out only if the last change of auth is still the
- * one that the sender saw; else the outcome is error 101 and the sender computes its change anew.
+ * Atomically changes users, roles or the auth flag. It is applied only if auth has not changed since the sender read it. Otherwise the
+ * outcome is error 101, and the sender recomputes its change.
  */
 export interface AuthCommand {
   readonly kind: 'auth'
-  /** Store index of that change; 0: there was none yet. */
+  /** The store index of the last auth change that the sender saw; 0 if there was none. */
   readonly prevAuthIndex: number
-  /** At most `AUTH_PUTS_MAX`. Empty: only what the very first change brings with it. */
+  /** At most `AUTH_PUTS_MAX`. If empty, the command only initializes the auth subtree where that is still needed. */
   readonly puts: readonly AuthPut[]
 }
 
-/** The same with any number of puts, which may be of tokens. */
+/** Like `AuthCommand`, but with any number of puts, which may include tokens. */
 export interface AccessCommand extends Omit<AuthCommand, 'kind'> {
   readonly kind: 'access'
 }
@@ -143,9 +142,8 @@ export interface PurgeCommand {
 }
 
 /**
- * Takes the store index to `to`, if it is not there yet, and begins the history anew behind it: whoever looks back to an index
- * up to that is told that it is gone. For keys that came from another cluster, with clients that still count as that one did.
- * No event.
+ * Raises the store index to at least `to`, and clears the history. A watch from an earlier index gets error 401. It is used for keys
+ * imported from another cluster, whose clients still hold that cluster's indexes. It makes no event.
  */
 export interface AdvanceIndexCommand {
   readonly kind: 'advanceIndex'
@@ -153,19 +151,19 @@ export interface AdvanceIndexCommand {
   readonly to: number
 }
 
-/** The same, but the history stays: for a part of the keys of another cluster, beside keys that have clients of their own. */
+/** Like `AdvanceIndexCommand`, but keeps the history. It is used to import part of another cluster's keys beside keys that are in use. */
 export interface SkipIndexCommand {
   readonly kind: 'skipIndex'
   readonly to: number
 }
 
-/** Lets the log hold the commands of a level from now on (`level.ts`). No event, and no store index. */
+/** Raises the cluster's feature level (`feature-level.ts`). It makes no event, and takes no store index. */
 export interface RaiseLevelCommand {
   readonly kind: 'raiseLevel'
   readonly to: number
 }
 
-/** What one request to `/v2/keys` can write. */
+/** The writes that one request to `/v2/keys` can make. */
 export type KeyCommand =
   | SetCommand
   | CreateCommand
@@ -174,10 +172,10 @@ export type KeyCommand =
   | DeleteCommand
   | CompareAndDeleteCommand
 
-/** Its path is known beforehand, so it is never `inOrder`. */
+/** One change of a transaction. Its path must be known in advance, so it is never `inOrder`. */
 export type TransactionChange = KeyCommand
 
-/** All that is given must hold. With `prevExist` false nothing else is given; otherwise the node has to exist. */
+/** Every given field must hold. If `prevExist` is false, no other field is given. Otherwise the node has to exist. */
 export interface KeyCondition {
   readonly path: string
   readonly prevExist: boolean
@@ -187,7 +185,7 @@ export interface KeyCondition {
   readonly unchangedSince: number | undefined
 }
 
-/** Makes all changes, in order, or none. The conditions speak of the tree before the first. */
+/** Makes all changes, in order, or none. The conditions are checked against the tree before the first change. */
 export interface TransactionCommand {
   readonly kind: 'transaction'
   readonly conditions: readonly KeyCondition[]
@@ -207,28 +205,28 @@ export interface Fence {
   readonly keysJson: string
 }
 
-/** What one request renews. */
+/** The keys that one request renews, and their new TTL. */
 export interface Renewal {
   readonly ttl: Ttl
   readonly paths: readonly string[]
-  /** Many clients share an entry, so each renewal has its own. */
+  /** Many clients share an entry, so each renewal has its own fence. */
   readonly fence?: Fence | undefined
 }
 
 /**
- * Begins the TTLs of keys and directories anew. What is missing or has no TTL is passed over. No event, and one store index for all of
- * them, which becomes their `modifiedIndex`.
+ * Restarts the TTLs of keys and directories. Paths that are missing or have no TTL are skipped. It makes no event, and takes one store
+ * index, which becomes the `modifiedIndex` of all renewed nodes.
  */
 export interface RenewCommand {
   readonly kind: 'renew'
   readonly renewals: readonly Renewal[]
 }
 
-/** When a command was asked for, and by whom, as the member that took it saw it. */
-export interface Byline {
+/** The time and author of a command, as recorded by the member that received it. */
+export interface Authorship {
   /** Wall time, milliseconds since 1970. Shown to people, never used to decide. */
   readonly timeMs: number
-  /** Empty: the cluster itself. */
+  /** Empty if the cluster itself made the change. */
   readonly author: string
 }
 
@@ -245,7 +243,7 @@ export type Command = (
   | AdvanceIndexCommand
   | SkipIndexCommand
   | RaiseLevelCommand
-) & { readonly by?: Byline | undefined; readonly fence?: Fence | undefined }
+) & { readonly by?: Authorship | undefined; readonly fence?: Fence | undefined }
 
 export type CommandOf<K extends Command['kind']> = Extract<Command, { readonly kind: K }>
 

@@ -1,4 +1,4 @@
-/** The fields of each kind of command as bytes. What has been released never changes. */
+/** The binary encoding of each kind of command. A released encoding must never change. */
 
 import assert from 'node:assert'
 import { Packr } from 'msgpackr'
@@ -19,15 +19,15 @@ import { AUTH_PUTS_MAX } from './command.ts'
 
 export interface Encoding<K extends Command['kind']> {
   write(writer: ByteWriter, command: CommandOf<K>): void
-  /** Undefined: only a newer release knows a part of it. */
+  /** Returns undefined if the command has a part that only a newer release knows. */
   read(reader: ByteReader): CommandOf<K> | undefined
 }
 
 /** An entry has to be readable by itself, so nothing is shared between entries. */
 const packr = new Packr({ useRecords: false, copyBuffers: true })
 
-/** For every new kind that is not on the hot path: its fields by name, as MessagePack. */
-export function packed<K extends Command['kind']>(kind: K): Encoding<K> {
+/** Encodes the fields by name, as MessagePack. Use it for every new kind that is not on the hot path. */
+export function msgpackEncoding<K extends Command['kind']>(kind: K): Encoding<K> {
   return {
     write(writer, { kind: _kind, by: _by, fence: _fence, ...fields }: Command) {
       const bytes = packr.pack(fields)
@@ -42,7 +42,7 @@ const FLAG_1 = 1
 const FLAG_2 = 2
 const HAS_TTL = 4
 
-const Given = { prevExist: 1, prevIndex: 2, prevValue: 4, unchangedSince: 8 } as const
+const ConditionFlag = { prevExist: 1, prevIndex: 2, prevValue: 4, unchangedSince: 8 } as const
 
 export const SET: Encoding<'set'> = {
   write(writer, command) {
@@ -198,9 +198,9 @@ export const AUTH: Encoding<'auth'> = {
     const prevAuthIndex = reader.f64()
     const puts: AuthPut[] = []
     for (let left = reader.u32(); left > 0; left -= 1) {
-      const kept = reader.u8() !== 0
+      const hasValue = reader.u8() !== 0
       const key = reader.string()
-      puts.push({ key, value: kept ? reader.string() : undefined })
+      puts.push({ key, value: hasValue ? reader.string() : undefined })
     }
     return { kind: 'auth', prevAuthIndex, puts }
   },
@@ -228,8 +228,8 @@ function writeIndex(writer: ByteWriter, { to }: { readonly to: number }): void {
 
 type AnyEncoding = Encoding<Command['kind']>
 
-/** @param nested For its changes, each with its code. */
-export function transaction(nested: AnyEncoding): Encoding<'transaction'> {
+/** @param nested The encoding of the transaction's changes, each with its code. */
+export function transactionEncoding(nested: AnyEncoding): Encoding<'transaction'> {
   return {
     write: (writer, command) => writeTransaction(writer, command, nested),
     read: (reader) => readTransaction(reader, nested),
@@ -245,10 +245,10 @@ function writeTransaction(
   writer.u32(conditions.length)
   for (const { path, prevExist, prevIndex, prevValue, unchangedSince } of conditions) {
     writer.u8(
-      (prevExist ? Given.prevExist : 0) |
-        (prevIndex === undefined ? 0 : Given.prevIndex) |
-        (prevValue === undefined ? 0 : Given.prevValue) |
-        (unchangedSince === undefined ? 0 : Given.unchangedSince),
+      (prevExist ? ConditionFlag.prevExist : 0) |
+        (prevIndex === undefined ? 0 : ConditionFlag.prevIndex) |
+        (prevValue === undefined ? 0 : ConditionFlag.prevValue) |
+        (unchangedSince === undefined ? 0 : ConditionFlag.unchangedSince),
     )
     writer.string(path)
     if (prevIndex !== undefined) writer.f64(prevIndex)
@@ -267,13 +267,13 @@ function readTransaction(reader: ByteReader, nested: AnyEncoding): TransactionCo
   const note = reader.string()
   const conditions: KeyCondition[] = []
   for (let left = reader.u32(); left > 0; left -= 1) {
-    const given = reader.u8()
+    const flags = reader.u8()
     conditions.push({
       path: reader.string(),
-      prevExist: (given & Given.prevExist) !== 0,
-      prevIndex: (given & Given.prevIndex) === 0 ? undefined : reader.f64(),
-      prevValue: (given & Given.prevValue) === 0 ? undefined : reader.string(),
-      unchangedSince: (given & Given.unchangedSince) === 0 ? undefined : reader.f64(),
+      prevExist: (flags & ConditionFlag.prevExist) !== 0,
+      prevIndex: (flags & ConditionFlag.prevIndex) === 0 ? undefined : reader.f64(),
+      prevValue: (flags & ConditionFlag.prevValue) === 0 ? undefined : reader.string(),
+      unchangedSince: (flags & ConditionFlag.unchangedSince) === 0 ? undefined : reader.f64(),
     })
   }
   const changes: TransactionChange[] = []

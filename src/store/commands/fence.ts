@@ -8,9 +8,9 @@ import type { ByteReader, ByteWriter } from '../bytes.ts'
 import type { AuthKey, AuthTable } from '../tree/auth-table.ts'
 import type { Command, Fence } from './command.ts'
 import { isFenced } from './command-table.ts'
-import { Level } from './level.ts'
+import { FeatureLevel } from './feature-level.ts'
 
-/** For a write that no client asked for, such as a member's own housekeeping. */
+/** The fence of a write that no client requested, such as a member's own housekeeping. It always passes. */
 export const UNCONDITIONAL: Fence = { authIndex: Number.POSITIVE_INFINITY, keysJson: '[]' }
 
 interface FencedState {
@@ -18,14 +18,17 @@ interface FencedState {
   readonly auth: Pick<AuthTable, 'enabled' | 'index' | 'writtenAt'>
 }
 
-/** Whether a command is refused as a whole. A renewal never is: each of its parts has a fence of its own. */
+/** Whether a command is rejected as a whole. A `renew` command never is, because each of its renewals has its own fence. */
 export function isFencedOff(state: FencedState, command: Command): boolean {
   return !passesFence(state, command.fence) && command.kind !== 'renew' && isFenced(command)
 }
 
-/** @param fence Undefined: the proposer had not yet applied `Level.fences`. Nothing shows how far behind it was, so it has to propose again. */
+/**
+ * @param fence Undefined if the proposer had not yet applied `FeatureLevel.fences`. Its state may be arbitrarily old, so it has to propose
+ * again.
+ */
 export function passesFence({ level, auth }: FencedState, fence: Fence | undefined): boolean {
-  if (level < Level.fences || !auth.enabled) return true
+  if (level < FeatureLevel.fences || !auth.enabled) return true
   if (fence === undefined) return false
   const { authIndex, keysJson } = fence
   if (authIndex >= auth.index) return true

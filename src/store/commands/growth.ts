@@ -1,9 +1,9 @@
 /**
- * Which writes make the store larger, and by how much memory, for when there is no room for that.
+ * Estimates whether a write grows the store, and by how much memory, so that it can be rejected when space runs out.
  *
- * Owns: telling them from those that must go on: deletes, refreshes, and above all services that say that they live by writing the
- * same value again. Decides before a command is proposed and never while one is applied, so members cannot differ over it; a key that
- * others change in between may be judged by what it was. What fails anyway is let through, to fail with the answer that clients know.
+ * Deletes, refreshes and services that heartbeat by rewriting the same value must keep working. The estimate is made before a command is
+ * proposed, never while it is applied, so members cannot diverge over it. A concurrent change of the key can make it outdated. A write that
+ * will fail anyway is let through, so that the client gets the usual error.
  */
 
 import { authPath } from '../tree/auth-table.ts'
@@ -12,22 +12,24 @@ import type { Keyspace } from '../tree/keyspace.ts'
 import { childPath } from '../tree/path.ts'
 import type { AccessCommand, AuthCommand, KeyCommand, TransactionCommand } from './command.ts'
 
-/** Stands for the name that a POST will make. */
+/** A placeholder for the name that a POST will generate. */
 const IN_ORDER_NAME = '0'.repeat(20)
 
 export interface Growth<C> {
   /** Whether the command is refused while a disk is full. */
   grows(command: C, tree: Pick<Keyspace, 'find' | 'walk'>): boolean
-  /** The memory that the store will take more (`footprint.ts`). Never 0 for a write that grows and succeeds. */
+  /** The memory that the command adds to the store (`footprint.ts`). Never 0 for a write that grows the store and succeeds. */
   addedBytes(command: C, tree: Pick<Keyspace, 'walk'>): number
 }
 
-/** Also for members: they are small, and have to be looked after when there is no room. */
+/** Member commands use this too: they are small, and must work when the store is full. */
 export const NO_GROWTH: Growth<unknown> = { grows: () => false, addedBytes: () => 0 }
 
-export const KEY_GROWTH: Growth<KeyCommand> = { grows, addedBytes: addedBy }
+export const KEY_GROWTH: Growth<KeyCommand> = { grows, addedBytes: bytesAddedByWrite }
 
-/** A full disk keeps enough free for users, roles and tokens. A change that takes away as much as it adds, as a revocation does, always goes on. */
+/**
+ * A full disk keeps a reserve for users, roles and tokens. A change that frees as much as it adds, such as a revocation, is always allowed.
+ */
 export const AUTH_GROWTH: Growth<AuthCommand | AccessCommand> = {
   grows: () => false,
   addedBytes: ({ puts }, tree) => {
@@ -42,56 +44,56 @@ export const AUTH_GROWTH: Growth<AuthCommand | AccessCommand> = {
 }
 
 export const TRANSACTION_GROWTH: Growth<TransactionCommand> = {
-  grows: (command, tree) => addedByAll(command, tree) > 0,
-  addedBytes: addedByAll,
+  grows: (command, tree) => bytesAddedByTransaction(command, tree) > 0,
+  addedBytes: bytesAddedByTransaction,
 }
 
 /** A path as the earlier changes of a transaction have left it. */
-interface Trace {
-  readonly below: Map<string, Trace>
-  /** What the tree has here may be gone, or something else. */
+interface PathState {
+  readonly below: Map<string, PathState>
+  /** An earlier change may have deleted or replaced the tree's node at this path. */
   isReplaced: boolean
-  /** It was counted as a new directory. */
+  /** This path was already counted as a new directory. */
   isCounted: boolean
 }
 
-/** An earlier change may clear the way for one that would fail now. What it deletes is not taken off: that memory comes back later. */
-function addedByAll({ changes }: TransactionCommand, tree: Pick<Keyspace, 'walk'>): number {
-  const root = newTrace()
+/** An earlier change may enable one that would fail on the current tree. Deletes are not subtracted, because their memory is freed later. */
+function bytesAddedByTransaction({ changes }: TransactionCommand, tree: Pick<Keyspace, 'walk'>): number {
+  const root = newPathState()
   let bytes = 0
   for (const change of changes) {
     const { kind, path } = change
     const { node, blocked, rest } = tree.walk(path)
     const mayCreate = kind === 'create' || (kind === 'set' && !change.refresh)
-    let trace = root
+    let state = root
     let isReplaced = false
     let end = 0
     for (const name of path.slice(1).split('/')) {
       end += 1 + name.length
-      const next = trace.below.get(name) ?? newTrace()
-      trace.below.set(name, next)
-      trace = next
-      isReplaced ||= trace.isReplaced
+      const next = state.below.get(name) ?? newPathState()
+      state.below.set(name, next)
+      state = next
+      isReplaced ||= state.isReplaced
       const isMissing = isReplaced || (blocked === undefined && end > rest)
-      if (!mayCreate || !isMissing || trace.isCounted || end === path.length) continue
+      if (!mayCreate || !isMissing || state.isCounted || end === path.length) continue
       bytes += directoryBytes(path.slice(0, end))
-      trace.isCounted = true
+      state.isCounted = true
     }
     if (kind === 'delete' || kind === 'compareAndDelete') {
-      trace.below.clear()
-      Object.assign(trace, { isReplaced: true, isCounted: false })
+      state.below.clear()
+      Object.assign(state, { isReplaced: true, isCounted: false })
       continue
     }
     const isDirectory = 'dir' in change && change.dir
     const isNew = isReplaced || (mayCreate && node === undefined && blocked === undefined)
-    bytes += isNew ? newNodeBytes(path, isDirectory, change.value) : addedBy(change, tree)
-    trace.isReplaced ||= isNew || isDirectory
-    trace.isCounted ||= isDirectory
+    bytes += isNew ? newNodeBytes(path, isDirectory, change.value) : bytesAddedByWrite(change, tree)
+    state.isReplaced ||= isNew || isDirectory
+    state.isCounted ||= isDirectory
   }
   return bytes
 }
 
-function newTrace(): Trace {
+function newPathState(): PathState {
   return { below: new Map(), isReplaced: false, isCounted: false }
 }
 
@@ -107,7 +109,7 @@ function grows(command: KeyCommand, tree: Pick<Keyspace, 'find'>): boolean {
   return !node.dir && command.value.length > (node.value?.length ?? 0)
 }
 
-function addedBy(command: KeyCommand, tree: Pick<Keyspace, 'walk'>): number {
+function bytesAddedByWrite(command: KeyCommand, tree: Pick<Keyspace, 'walk'>): number {
   const { kind } = command
   if (kind === 'delete' || kind === 'compareAndDelete') return 0
   const isRefresh = kind !== 'create' && command.refresh

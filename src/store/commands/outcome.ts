@@ -1,42 +1,39 @@
 /**
- * What the store answers to a command: an event, or the exact error.
- *
- * Owns: the two shapes and how to tell them apart. Leaves to others: statuses and bodies (HTTP), which error when
- * (writes, comparisons, removals).
+ * The result of applying a command: an event, or an exact v2 error. The HTTP layer maps it to a status and a body.
  */
 
 import type { ErrorCode } from '../../api.ts'
 import type { Event } from '../events/event.ts'
 import type { Node } from '../tree/node.ts'
 
-/** The answer is no. A value, for it is decided when an entry is applied, alike on every member. */
-export interface Failure {
+/** A rejected command. It is a value instead of an exception, because every member computes it identically when it applies the entry. */
+export interface CommandFailure {
   readonly ok: false
   readonly code: ErrorCode
-  /** Exactly as on the wire; empty: not shown. */
+  /** The `cause` field, exactly as it is sent. It is omitted if empty. */
   readonly cause: string
   /** The store index at that moment. */
   readonly storeIndex: number
-  /** Of a transaction: what stood in its way. */
+  /** For a transaction, the condition or change that failed. */
   readonly part?: { readonly list: 'conditions' | 'changes'; readonly position: number }
 }
 
 /** The change was made. */
 export interface Success {
   readonly ok: true
-  /** Of a transaction: the last. */
+  /** For a transaction, its last event. */
   readonly event: Event
-  /** Of a transaction: one for each change. */
+  /** For a transaction, one event for each change. */
   readonly events?: readonly Event[]
-  /** Of a renewal: what stands at each of its paths afterwards, in order. Those with a TTL were renewed. */
+  /** For a `renew` command, the node at each of its paths afterwards, in order. Those with a TTL were renewed. */
   readonly found?: readonly (Node | undefined)[]
-  /** Of a renewal: the positions of the renewals that did not pass their fence. Nothing is found at their paths. */
+  /** For a `renew` command, the positions of the renewals that failed their fence. `found` is undefined for their paths. */
   readonly fenced?: ReadonlySet<number>
 }
 
-export type Outcome = Success | Failure
+export type Outcome = Success | CommandFailure
 
 /** Builds an error outcome. */
-export function failure(code: ErrorCode, cause: string, storeIndex: number): Failure {
+export function failure(code: ErrorCode, cause: string, storeIndex: number): CommandFailure {
   return { ok: false, code, cause, storeIndex }
 }

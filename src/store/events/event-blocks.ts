@@ -1,33 +1,32 @@
 /**
- * Events in blocks, which are written, read and given up as one.
+ * Groups events into blocks, which are written, read and dropped as a unit, and limits the history by bytes.
  *
- * Owns: where a block ends, and the window of the history by bytes. Leaves to others: the bytes (event-rows.ts, disk/history/), the window
- * by count (history.ts).
+ * The encoding is in event-rows.ts, and the limit by count in history.ts.
  */
 import assert from 'node:assert'
 import { Buffer } from 'node:buffer'
 import { countUpTo, type Event, eventChars } from './event.ts'
 import { NumberQueue } from './number-queue.ts'
 
-/** A block ends with the event that reaches this. Encoding or decoding it holds the loop for about a millisecond. */
+/** A block ends with the event that reaches this size. Encoding or decoding it blocks the event loop for about a millisecond. */
 const BLOCK_BYTES = 256 * 1024
-/** A small window gets smaller blocks, or it would lose most of itself at once. */
+/** A small window gets smaller blocks, or dropping one block would drop most of the window. */
 const BLOCKS_IN_WINDOW_MIN = 8
 
 export interface EventBlock {
   /** At least one. */
   readonly events: readonly Event[]
-  /** Of the log entry that made each of them, where that is known. */
+  /** The index of the log entry that made each event, where that is known. */
   readonly entryIndexes: readonly number[]
-  /** About what they take as a row. */
+  /** The approximate encoded size of the events. */
   readonly bytes: number
 }
 
 export interface NewEvents {
   readonly events: readonly Event[]
-  /** Of the log entry that made each. */
+  /** The index of the log entry that made each event. */
   readonly entryIndexes: readonly number[]
-  /** The `rowBytes` of each. */
+  /** The `rowBytes` of each event. */
   readonly sizes: readonly number[]
 }
 
@@ -53,44 +52,47 @@ export function blocksOf(
 /** The blocks that are on disk, or about to be. */
 export class EventWindow {
   readonly #bytesMax: number
-  readonly #lasts = new NumberQueue()
+  readonly #lastIndexes = new NumberQueue()
   readonly #sizes = new NumberQueue()
   #bytes = 0
 
-  /** @param bytesMax Bytes of blocks that may stay. The newest block always may. */
+  /** @param bytesMax The total size of the blocks to keep. The newest block is always kept. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
   }
 
-  /** Notes a block that exists. Blocks come in order. */
-  note(first: number, last: number, bytes: number): void {
-    assert(first <= last && (this.#lasts.length === 0 || this.#lasts.last() < first), 'event rows follow each other')
-    this.#lasts.push(last)
+  /** Records an existing block. Blocks must be added in order. */
+  addExisting(first: number, last: number, bytes: number): void {
+    assert(
+      first <= last && (this.#lastIndexes.length === 0 || this.#lastIndexes.last() < first),
+      'event rows follow each other',
+    )
+    this.#lastIndexes.push(last)
     this.#sizes.push(bytes)
     this.#bytes += bytes
   }
 
-  /** Makes blocks of those after `clearedTo`, and notes them. */
+  /** Groups the events after `clearedTo` into blocks, and records them. */
   add({ events, entryIndexes, sizes }: NewEvents, clearedTo: number): readonly EventBlock[] {
     const from = countUpTo(events, clearedTo)
     const blockBytes = Math.min(BLOCK_BYTES, this.#bytesMax / BLOCKS_IN_WINDOW_MIN)
     const blocks = blocksOf(events.slice(from), entryIndexes.slice(from), blockBytes, sizes.slice(from))
-    for (const block of blocks) this.note((block.events[0] as Event).index, lastIndexOf(block), block.bytes)
+    for (const block of blocks) this.addExisting((block.events[0] as Event).index, lastIndexOf(block), block.bytes)
     return blocks
   }
 
   /**
-   * Gives up the blocks that hold nothing after `clearedTo`, and the oldest ones past the bound in bytes.
+   * Drops the blocks that hold nothing after `clearedTo`, and the oldest blocks beyond the byte limit.
    *
-   * @returns The index up to which events are gone now, `clearedTo` or more.
+   * @returns The index up to which events are now gone, which is at least `clearedTo`.
    */
   trim(clearedTo: number): number {
     let cleared = clearedTo
-    while (this.#lasts.length > 0) {
-      const last = this.#lasts.first()
-      const tooMuch = this.#bytes > this.#bytesMax && this.#lasts.length > 1
+    while (this.#lastIndexes.length > 0) {
+      const last = this.#lastIndexes.first()
+      const tooMuch = this.#bytes > this.#bytesMax && this.#lastIndexes.length > 1
       if (last > cleared && !tooMuch) break
-      this.#lasts.shift()
+      this.#lastIndexes.shift()
       this.#bytes -= this.#sizes.shift()
       if (last > cleared) cleared = last
     }
@@ -102,20 +104,22 @@ export function lastIndexOf({ events }: EventBlock): number {
   return (events.at(-1) as Event).index
 }
 
-/** About what an event takes in a row. */
+/** The approximate encoded size of an event. */
 export function rowBytes(event: Event): number {
-  return 64 + eventChars(event) + bylineChars(event) + extraBytes(event.node.value) + extraBytes(event.prevNode?.value)
+  return (
+    64 + eventChars(event) + authorshipChars(event) + extraBytes(event.node.value) + extraBytes(event.prevNode?.value)
+  )
 }
 
-/** What UTF-8 takes beyond one byte for each character. */
+/** The bytes that UTF-8 needs beyond one per character. */
 function extraBytes(value = ''): number {
   return Buffer.byteLength(value) - value.length
 }
 
-/** The events of a transaction share theirs. */
-function bylineChars({ index, annex }: Event): number {
-  if (annex === undefined) return 0
-  const { author, transaction } = annex
+/** The length of the author and note. A transaction's events share them, so only the first one counts them. */
+function authorshipChars({ index, metadata }: Event): number {
+  if (metadata === undefined) return 0
+  const { author, transaction } = metadata
   if (transaction === undefined) return author.length
   return index === transaction.firstIndex ? author.length + transaction.note.length : 0
 }

@@ -1,27 +1,25 @@
 /**
- * Events as rows: events that follow each other, side by side.
+ * Encodes consecutive events as one row, and decodes them.
  *
- * Owns: the encoding and the key. Leaves to others: events in memory (history.ts), how many go into a row (event-blocks.ts).
- *
- * Version 2 has annexes (annex.ts). A row without any is written as version 1.
+ * Version 2 includes event metadata (event-metadata.ts). A row without any is written as version 1.
  */
 import assert from 'node:assert'
 import { ByteReader, type ByteWriter, f64At } from '../bytes.ts'
 import { StoreError } from '../errors.ts'
 import { Section } from '../saving/rows.ts'
 import type { NodeView } from '../tree/node.ts'
-import { type Annex, readAnnex, writeAnnex } from './annex.ts'
 import { type Event, makeEvent } from './event.ts'
+import { type EventMetadata, readEventMetadata, writeEventMetadata } from './event-metadata.ts'
 
-const Version = { plain: 1, withAnnexes: 2 } as const
-/** Behind version and count. */
+const Version = { plain: 1, withMetadata: 2 } as const
+/** The offset of the indexes, after the version and the count. */
 const INDEXES_AT = 5
 
-/** Numbers on disk. Never reuse one. */
+/** An action is stored as its position in this list. Never reuse a position. */
 const ACTIONS = ['set', 'create', 'update', 'compareAndSwap', 'delete', 'compareAndDelete', 'expire'] as const
 
 /** Added to the number of the action. */
-const HAS_ANNEX = 128
+const HAS_METADATA = 128
 
 const DIR = 1
 const VALUE = 2
@@ -45,36 +43,36 @@ export function indexOfEventKey(key: Buffer): number {
   return Number(key.readBigUInt64BE(1))
 }
 
-/** A row's value. The indexes come first, so that a reader learns the window without decoding events. */
+/** Encodes a row's value. The indexes come first, so that a reader can get the row's range without decoding its events. */
 export function encodeEvents(writer: ByteWriter, events: readonly Event[]): Buffer {
-  writer.u8(events.some(({ annex }) => annex !== undefined) ? Version.withAnnexes : Version.plain)
+  writer.u8(events.some(({ metadata }) => metadata !== undefined) ? Version.withMetadata : Version.plain)
   writer.u32(events.length)
   for (const event of events) writer.f64(event.index)
-  let before: Annex | undefined
+  let previous: EventMetadata | undefined
   for (const event of events) {
     encodeEvent(writer, event)
-    if (event.annex !== undefined) writeAnnex(writer, event.annex, before)
-    before = event.annex
+    if (event.metadata !== undefined) writeEventMetadata(writer, event.metadata, previous)
+    previous = event.metadata
   }
   return writer.finish()
 }
 
 /** How many bytes of a row's value `decodeEventRuns` reads. */
-export function eventHeadBytes(value: Buffer): number {
+export function eventHeaderBytes(value: Buffer): number {
   return INDEXES_AT + 8 * value.readUInt32BE(1)
 }
 
 /** Indexes from `first` to `last`, without a gap. */
 export type EventRun = readonly [first: number, last: number]
 
-/** Which events a row holds. Throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER. */
-export function decodeEventRuns(head: Buffer): EventRun[] {
-  const count = readCount(new ByteReader(head))
-  const indexAt = (at: number): number => f64At(head, INDEXES_AT + 8 * at)
+/** Returns the index ranges of the events in a row. Throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER. */
+export function decodeEventRuns(header: Buffer): EventRun[] {
+  const count = readCount(new ByteReader(header))
+  const indexAt = (at: number): number => f64At(header, INDEXES_AT + 8 * at)
   const runs: EventRun[] = []
   for (let from = 0; from < count; ) {
     const first = indexAt(from)
-    // Indexes rise, so a row without gaps shows by its last one. That is the usual row.
+    // Indexes ascend, so the last one reveals whether the row has gaps. Most rows have none.
     let length = indexAt(count - 1) - first === count - 1 - from ? count - from : 1
     while (from + length < count && indexAt(from + length) === first + length) length += 1
     runs.push([first, first + length - 1])
@@ -89,14 +87,14 @@ export function decodeEvents(value: Buffer): Event[] {
   const indexes: number[] = []
   for (let left = readCount(reader); left > 0; left -= 1) indexes.push(reader.f64())
   const events: Event[] = []
-  for (const index of indexes) events.push(decodeEvent(reader, index, events.at(-1)?.annex))
+  for (const index of indexes) events.push(decodeEvent(reader, index, events.at(-1)?.metadata))
   reader.end()
   return events
 }
 
 function readCount(reader: ByteReader): number {
   const version = reader.u8()
-  if (version !== Version.plain && version !== Version.withAnnexes) {
+  if (version !== Version.plain && version !== Version.withMetadata) {
     throw new StoreError(
       'MUSTER_DATA_FORMAT_NEWER',
       `cannot read events of version ${version}: this data needs a newer muster`,
@@ -110,7 +108,7 @@ function readCount(reader: ByteReader): number {
 function encodeEvent(writer: ByteWriter, event: Event): void {
   const { node, prevNode } = event
   assert(!event.refresh && node.modifiedIndex === event.index, 'an event that is kept shows its own index')
-  writer.u8(ACTIONS.indexOf(event.action) | (event.annex === undefined ? 0 : HAS_ANNEX))
+  writer.u8(ACTIONS.indexOf(event.action) | (event.metadata === undefined ? 0 : HAS_METADATA))
   writer.u8(
     nodeFlags(node, DIR, VALUE, TTL) |
       (event.created ? CREATED : 0) |
@@ -136,9 +134,9 @@ function encodeView(writer: ByteWriter, node: NodeView): void {
   if (node.value !== undefined) writer.string(node.value)
 }
 
-function decodeEvent(reader: ByteReader, index: number, before: Annex | undefined): Event {
+function decodeEvent(reader: ByteReader, index: number, previous: EventMetadata | undefined): Event {
   const kind = reader.u8()
-  const action = ACTIONS[kind & ~HAS_ANNEX]
+  const action = ACTIONS[kind & ~HAS_METADATA]
   if (action === undefined) throw new StoreError('MUSTER_DATA_DAMAGED', 'cannot read events: unknown action')
   const flags = reader.u8()
   const key = reader.string()
@@ -148,11 +146,11 @@ function decodeEvent(reader: ByteReader, index: number, before: Annex | undefine
       ? undefined
       : decodeView(reader, key, undefined, flags & PREV_DIR, flags & PREV_VALUE, flags & PREV_TTL)
   const event = makeEvent(index, action, node, prevNode, (flags & CREATED) !== 0, false)
-  if ((kind & HAS_ANNEX) !== 0) event.annex = readAnnex(reader, before)
+  if ((kind & HAS_METADATA) !== 0) event.metadata = readEventMetadata(reader, previous)
   return event
 }
 
-/** @param index The modified index, or undefined when it follows the rest. */
+/** @param index The modified index, or undefined if it is encoded after the other fields. */
 function decodeView(
   reader: ByteReader,
   key: string,

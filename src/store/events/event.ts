@@ -1,15 +1,12 @@
 /**
- * One change, as a writer reads it in the answer and a watcher in the stream.
- *
- * Owns: the shape, and what a watcher of the past may see of it. Leaves to others: keeping events (history), their
- * rows (event-rows), delivering them as they happen (watch), their JSON (HTTP).
+ * The event type, which describes one change to its writer and to watchers, and predicates on events.
  */
 import type { Action } from '../../api.ts'
 import type { NodeView } from '../tree/node.ts'
 import { isBelow, isHiddenBelow } from '../tree/path.ts'
-import { type Annex, removedBytes } from './annex.ts'
+import { type EventMetadata, removedBytes } from './event-metadata.ts'
 
-/** A change. Only `rendered` may change once anybody has heard of the event. */
+/** A change. Once the event is published, only `rendered` may be modified. */
 export interface Event {
   /** The store index that this change produced; equals `node.modifiedIndex`. */
   readonly index: number
@@ -17,17 +14,17 @@ export interface Event {
   readonly node: NodeView
   /** The node as it was before, without children. Undefined when there was none. */
   readonly prevNode: NodeView | undefined
-  /** The answer's status is 201 rather than 200. */
+  /** The response status is 201 rather than 200. */
   readonly created: boolean
-  /** Only a TTL was renewed: no watcher hears of it and the history does not keep it. */
+  /** Only a TTL was renewed. Watchers are not notified, and the history does not keep the event. */
   readonly refresh: boolean
-  /** Undefined for an event from before the cluster kept these. */
-  annex: Annex | undefined
+  /** Undefined for an event from before the cluster recorded metadata. */
+  metadata: EventMetadata | undefined
   /** A slot for the HTTP layer: the JSON, rendered once however many watchers get it. */
   rendered: Uint8Array | undefined
 }
 
-/** Builds an event with its slots in place. */
+/** Builds an event with all fields initialized. */
 export function makeEvent(
   index: number,
   action: Event['action'],
@@ -36,45 +33,45 @@ export function makeEvent(
   created: boolean,
   refresh: boolean,
 ): Event {
-  return { index, action, node, prevNode, created, refresh, annex: undefined, rendered: undefined }
+  return { index, action, node, prevNode, created, refresh, metadata: undefined, rendered: undefined }
 }
 
 export function isRemoval({ action }: Pick<Event, 'action'>): boolean {
   return action === 'delete' || action === 'compareAndDelete' || action === 'expire'
 }
 
-/** Whether a key without a TTL was written or removed: that is configuration, and not a service that says it is there. */
-export function isLasting(event: Event): boolean {
+/** Whether a key without a TTL was written or removed. Such a change is configuration, as opposed to a service's heartbeat. */
+export function changesPermanentKey(event: Event): boolean {
   const { node, prevNode } = event
   if (prevNode !== undefined && prevNode.expirationMs === undefined) return true
   return node.expirationMs === undefined && !isRemoval(event)
 }
 
-/** Whether the history keeps it for people after watchers can no longer look back to it. */
-export function isKept(event: Event): boolean {
-  return event.annex !== undefined && (event.annex.transaction?.isLasting ?? isLasting(event))
+/** Whether the event stays in the change history for users after it has left the watch window. */
+export function isRetained(event: Event): boolean {
+  return event.metadata !== undefined && (event.metadata.transaction?.isLasting ?? changesPermanentKey(event))
 }
 
-/** How many of these, which are in order, have at most that index. Only they are read. */
+/** Counts the leading events whose index is at most `index`. The events must be in order, and later ones are not scanned. */
 export function countUpTo(events: readonly Event[], index: number): number {
   const later = events.findIndex((event) => event.index > index)
   return later === -1 ? events.length : later
 }
 
-export function keptBefore(events: readonly Event[], index: number): Event[] {
-  return events.slice(0, countUpTo(events, index - 1)).filter(isKept)
+export function retainedBefore(events: readonly Event[], index: number): Event[] {
+  return events.slice(0, countUpTo(events, index - 1)).filter(isRetained)
 }
 
-/** True for an event that took a whole directory away. */
+/** Whether the event removed a whole directory. */
 function removesDirectory(event: Event): boolean {
   return event.node.dir && (event.action === 'delete' || event.action === 'expire')
 }
 
 /**
- * True when a watcher that looks back sees `event` (unlike in etcd: the hidden rule holds here
- * too, and a removed directory matches what lies below it by whole segments).
+ * Whether a watch on `path` that starts at a past index sees `event`. Unlike in etcd, hidden keys stay hidden here too, and a removed
+ * directory matches its descendants by whole path segments.
  */
-export function matchesPast(path: string, recursive: boolean, event: Event): boolean {
+export function matchesPastEvent(path: string, recursive: boolean, event: Event): boolean {
   const key = event.node.key
   if (key === path) return true
   if (recursive && isBelow(path, key)) return !isHiddenBelow(path, key)
@@ -87,6 +84,6 @@ export function eventBytes(event: Event): number {
 }
 
 /** The length of the keys and values in an event. */
-export function eventChars({ node, prevNode, annex }: Event): number {
-  return node.key.length + (node.value?.length ?? 0) + (prevNode?.value?.length ?? 0) + removedBytes(annex)
+export function eventChars({ node, prevNode, metadata }: Event): number {
+  return node.key.length + (node.value?.length ?? 0) + (prevNode?.value?.length ?? 0) + removedBytes(metadata)
 }

@@ -1,11 +1,8 @@
 /**
- * What happened lately: the recent events in memory, and how far back one may look at all.
+ * The watch window: the range of indexes that `waitIndex` may request, and the recent events that are cached in memory.
  *
- * Owns: the window in memory (by count and bytes), the exact window by count, what `waitIndex` may ask for. Leaves to
- * others: rows (event-rows.ts), watchers (watch.ts).
- *
- * Invariant: every event with an index in `memoryFrom`.. is in memory; every one in `clearedTo`+1.. is in memory or on
- * the disk. So an event stays in memory until a checkpoint has it, past the bounds if need be; how many those are is the replica's to bound.
+ * Invariant: every event from `memoryFrom` on is in memory, and every event after `clearedTo` is in memory or on disk. So an event stays in
+ * memory until a checkpoint has saved it, even beyond the limits. The replica bounds the number of such events.
  */
 import assert from 'node:assert'
 import type { HistoryLimits } from '../options.ts'
@@ -13,9 +10,9 @@ import { type Event, eventBytes } from './event.ts'
 import { IndexRuns } from './index-runs.ts'
 
 /** The events of one store. */
-export class History {
+export class EventHistory {
   readonly #limits: HistoryLimits
-  /** Indexes of all events of the window, so that its bound by count is exact whatever rows hold them. */
+  /** The indexes of all events in the window. They make the limit by count exact, regardless of how events are grouped into rows. */
   readonly #indexes = new IndexRuns()
   #events: Event[] = []
   #head = 0
@@ -42,53 +39,53 @@ export class History {
     return this.#memoryFrom
   }
 
-  /** How many events can be looked back to. */
+  /** The number of events in the window. */
   get length(): number {
     return this.#indexes.length
   }
 
-  /** How many of them are in memory. */
+  /** The number of events in memory. */
   get memoryLength(): number {
     return this.#events.length - this.#head
   }
 
-  /** Notes an event that just happened. */
+  /** Records a new event. */
   record(event: Event): void {
-    this.noteIndexes(event.index, event.index)
-    this.remember(event)
+    this.addIndexes(event.index, event.index)
+    this.cacheEvent(event)
   }
 
-  /** Notes that all events from `first` to `last` exist, in memory or not. Indexes rise. */
-  noteIndexes(first: number, last: number): void {
+  /** Records that all events from `first` to `last` exist, in memory or on disk. Indexes must ascend. */
+  addIndexes(first: number, last: number): void {
     if (last <= this.#clearedTo) return
     this.#indexes.add(Math.max(first, this.#clearedTo + 1), last)
     this.clear(this.#indexes.keepNewest(this.#limits.eventsMax))
   }
 
   /** Keeps an event in memory. Events come in order. */
-  remember(event: Event): void {
+  cacheEvent(event: Event): void {
     if (event.index <= this.#clearedTo) return
     this.#events.push(event)
     this.#bytes += eventBytes(event)
-    this.#keepBounds()
+    this.#enforceLimits()
   }
 
-  /** Says that the disk has all events up to `index`. */
+  /** Records that the disk has all events up to `index`. */
   saved(index: number): void {
     this.#savedTo = index
-    this.#keepBounds()
+    this.#enforceLimits()
   }
 
-  /** Gives up all events up to `clearedTo`. */
+  /** Drops all events up to `clearedTo`. */
   clear(clearedTo: number): void {
     if (clearedTo <= this.#clearedTo) return
     this.#clearedTo = clearedTo
     this.#indexes.dropTo(clearedTo)
-    while (this.memoryLength > 0 && (this.#events[this.#head] as Event).index <= clearedTo) this.#forgetOldest()
+    while (this.memoryLength > 0 && (this.#events[this.#head] as Event).index <= clearedTo) this.#evictOldest()
     if (this.#memoryFrom <= clearedTo) this.#memoryFrom = clearedTo + 1
   }
 
-  /** Says that memory begins at `index`: what is older is on disk only. */
+  /** Records that events before `index` are only on disk. */
   beginMemoryAt(index: number): void {
     assert(this.memoryLength === 0 && index > this.#clearedTo, 'the window in memory begins before it is filled')
     this.#memoryFrom = index
@@ -106,7 +103,7 @@ export class History {
     return low
   }
 
-  /** The event at a position, or undefined behind the last. Positions hold until the next event is recorded. */
+  /** The event at a position, or undefined past the end. Positions stay valid until the next event is recorded. */
   at(position: number): Event | undefined {
     return this.#events[position]
   }
@@ -116,15 +113,15 @@ export class History {
     return this.#events.slice(this.#head)
   }
 
-  #keepBounds(): void {
+  #enforceLimits(): void {
     const { memoryEventsMax, memoryBytesMax } = this.#limits
     while (this.memoryLength > memoryEventsMax || (this.#bytes > memoryBytesMax && this.memoryLength > 1)) {
       if ((this.#events[this.#head] as Event).index > this.#savedTo) return
-      this.#forgetOldest()
+      this.#evictOldest()
     }
   }
 
-  #forgetOldest(): void {
+  #evictOldest(): void {
     const event = this.#events[this.#head] as Event
     this.#events[this.#head] = undefined as unknown as Event
     this.#head += 1

@@ -1,7 +1,6 @@
 /**
- * Rising store indexes, kept as runs without gaps.
- *
- * Owns: which indexes are there, and how many. Most events follow each other, so a history of 100,000 is often a single run.
+ * A set of ascending store indexes, stored as contiguous runs. Most events have consecutive indexes, so a history of 100,000 is often a
+ * single run.
  */
 import assert from 'node:assert'
 import { NumberQueue } from './number-queue.ts'
@@ -32,18 +31,18 @@ export class IndexRuns {
 
   /** Drops all up to `index`. */
   dropTo(index: number): void {
-    while (this.#length > 0 && this.#first <= index) this.#dropOfRun(index - this.#first + 1)
+    while (this.#length > 0 && this.#first <= index) this.#dropFromOldestRun(index - this.#first + 1)
   }
 
   /** Drops the oldest until `count` are left. @returns the last that was dropped, or 0. */
   keepNewest(count: number): number {
     let dropped = 0
-    while (this.#length > count) dropped = this.#dropOfRun(this.#length - count)
+    while (this.#length > count) dropped = this.#dropFromOldestRun(this.#length - count)
     return dropped
   }
 
   /** Drops up to `count` of the oldest run. @returns the last that was dropped. */
-  #dropOfRun(count: number): number {
+  #dropFromOldestRun(count: number): number {
     const hasGap = this.#gaps.length > 0
     const end = hasGap ? this.#gaps.first() : this.#last + 1
     const next = Math.min(this.#first + count, end)

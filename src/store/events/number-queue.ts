@@ -1,9 +1,9 @@
 /**
- * A first-in-first-out queue of numbers that stays small with a hundred thousand in it.
+ * A compact FIFO queue of numbers, for up to hundreds of thousands of them.
  */
 import assert from 'node:assert'
 
-/** A ring of doubles that doubles when it is full. */
+/** A ring buffer of 64-bit floats that doubles its capacity when it is full. */
 export class NumberQueue {
   #ring = new Float64Array(64)
   #head = 0
@@ -19,7 +19,7 @@ export class NumberQueue {
     this.#length += 1
   }
 
-  /** Takes the oldest. The queue must not be empty. */
+  /** Removes and returns the oldest number. The queue must not be empty. */
   shift(): number {
     const value = this.first()
     this.#head = (this.#head + 1) & (this.#ring.length - 1)

@@ -1,8 +1,8 @@
 /**
- * What a purge takes out of the history: every change of a key and of the keys below it, up to that moment.
+ * Filters purged events out of the history. A purge covers every earlier change of a key and of the keys below it.
  *
- * Owns: which events go. They go whole, because one with its value blanked would tell a watcher, or a revert, to write an empty value. A
- * store remembers a purge until a checkpoint has rewritten the past without it, and filters whatever is read until then.
+ * Events are removed entirely, because one with a blanked value would make a watcher, or a revert, write an empty value. The store
+ * remembers a purge, and filters all reads, until a checkpoint has rewritten the history.
  */
 import { isBelow } from '../tree/path.ts'
 import type { Event } from './event.ts'
@@ -19,9 +19,9 @@ export function withoutPurged(events: readonly Event[], purges: readonly Purge[]
     const isPurged = ({ key }: { readonly key: string }): boolean =>
       purges.some(({ path, index }) => event.index <= index && (key === path || isBelow(path, key)))
     if (isPurged(event.node)) return []
-    if (event.annex?.removed?.some(isPurged) !== true) return [event]
-    // The whole list: a revert of the rest would pass for a complete one.
-    const { removed: _removed, ...annex } = event.annex
-    return [{ ...event, annex }]
+    if (event.metadata?.removed?.some(isPurged) !== true) return [event]
+    // Drop the whole list, because a revert of only the remaining keys would look complete.
+    const { removed: _removed, ...metadata } = event.metadata
+    return [{ ...event, metadata }]
   })
 }

@@ -1,8 +1,6 @@
 /**
- * The events that are not on the disk yet.
- *
- * Owns: those since the last cut with the entries that made them, and those of cuts that are still being written. How many these are is the
- * replica's to bound.
+ * The events that are not on disk yet: those since the last checkpoint was captured, and those of checkpoints that are still being written.
+ * The replica bounds their number.
  */
 import type { Event } from './event.ts'
 import { type NewEvents, rowBytes } from './event-blocks.ts'
@@ -10,9 +8,11 @@ import { type NewEvents, rowBytes } from './event-blocks.ts'
 export class UnsavedEvents {
   #events: Event[] = []
   #entryIndexes: number[] = []
-  /** Taken while an event is in the CPU's cache. Measuring them all at a cut would hold the loop for tens of milliseconds. */
+  /**
+   * Each event is measured while it is in the CPU cache. Measuring all at a checkpoint would block the event loop for tens of milliseconds.
+   */
   #sizes: number[] = []
-  #underWay: (readonly Event[])[] = []
+  #beingSaved: (readonly Event[])[] = []
 
   add(event: Event, entryIndex: number): void {
     this.#events.push(event)
@@ -20,10 +20,10 @@ export class UnsavedEvents {
     this.#sizes.push(rowBytes(event))
   }
 
-  /** Those since the last call. They count as unsaved until `saved` covers them. */
+  /** Returns the events since the last call. They count as unsaved until `saved` covers them. */
   take(): NewEvents {
     const taken = { events: this.#events, entryIndexes: this.#entryIndexes, sizes: this.#sizes }
-    if (this.#events.length > 0) this.#underWay.push(this.#events)
+    if (this.#events.length > 0) this.#beingSaved.push(this.#events)
     this.#events = []
     this.#entryIndexes = []
     this.#sizes = []
@@ -31,11 +31,11 @@ export class UnsavedEvents {
   }
 
   saved(storeIndex: number): void {
-    this.#underWay = this.#underWay.filter((events) => (events[0] as Event).index > storeIndex)
+    this.#beingSaved = this.#beingSaved.filter((events) => (events[0] as Event).index > storeIndex)
   }
 
-  /** In order. */
+  /** Returns all unsaved events, in order. */
   all(): readonly Event[] {
-    return ([] as Event[]).concat(...this.#underWay, this.#events)
+    return ([] as Event[]).concat(...this.#beingSaved, this.#events)
   }
 }

@@ -1,14 +1,14 @@
 /**
- * Decides which rows a start leaves packed, so that the member serves sooner.
+ * Decides which rows stay packed (undecoded) at startup, so that the member serves sooner.
  *
- * Owns: the rule and its bounds. A row may wait if nothing but its directory has to know of it: it is a visible file without a TTL, and no
- * orphan. Leaves to others: the bytes (`packed-files.ts`), all other rows (`rebuild.ts`).
+ * A row may stay packed if only its directory needs to know of it: a visible file without a TTL that is not an orphan. `packed-files.ts`
+ * holds the bytes, and `rebuild.ts` decodes all other rows.
  */
 import type { Children } from '../tree/children.ts'
-import type { Tally } from '../tree/footprint.ts'
-import type { Siblings } from '../tree/keyspace.ts'
+import type { ByteCounter } from '../tree/footprint.ts'
+import type { ParentDirectory } from '../tree/keyspace.ts'
 import type { Node } from '../tree/node.ts'
-import { PackedFiles, Packing } from '../tree/packed-files.ts'
+import { PackedBuffer, PackedFiles } from '../tree/packed-files.ts'
 import type { RowBlock } from './row-block.ts'
 import { createdIndexOfPermanentFile, modifiedIndexOfRow, Section } from './rows.ts'
 
@@ -18,12 +18,12 @@ export interface PackingBounds {
 }
 
 /**
- * Whoever lists everything right after a start has all files unpacked in one step. So many take about a quarter of the default election
- * timeout. Further rows become nodes during the start.
+ * A full listing right after startup unpacks all files in one step. At these limits that takes about a quarter of the default election
+ * timeout. Further rows are decoded during startup.
  */
 export const PACKING_BOUNDS: PackingBounds = { filesMax: 128 * 1024, bytesMax: 32 * 1024 * 1024 }
 
-/** More than most rows take that can be packed. */
+/** A generous estimate of the size of a packable row. */
 const ROW_BYTES = 1024
 
 const SLASH = 47
@@ -32,14 +32,14 @@ const UNDERSCORE = 95
 export class Packer {
   /** The directories that have packed files. */
   readonly directories: Children<Node>[] = []
-  /** For the tree that these files belong to. */
-  readonly tally: Tally = { bytes: 0 }
+  /** The memory counter of the tree that these files belong to. */
+  readonly tally: ByteCounter = { bytes: 0 }
   #bytesMax: number
-  #packing: Packing | undefined
-  /** How many more may be packed. None once the bytes are used up. */
+  #packing: PackedBuffer | undefined
+  /** How many more files may be packed. 0 once the byte limit is reached. */
   #filesLeft: number
-  /** The directory of the last row, and the bytes of its children's keys in front of their names. */
-  #siblings: Siblings | undefined
+  /** The directory of the last row, and the key prefix of its children. */
+  #siblings: ParentDirectory | undefined
   #prefix: Buffer = Buffer.alloc(0)
 
   constructor(bounds: PackingBounds) {
@@ -47,20 +47,20 @@ export class Packer {
     this.#filesLeft = bounds.filesMax
   }
 
-  /** So many rows will come. Room for many more would only make V8 collect its garbage. */
+  /** Sizes the buffer for this many rows. A much larger buffer would only trigger garbage collection. */
   expect(rows: number): void {
     this.#bytesMax = Math.min(this.#bytesMax, rows * ROW_BYTES)
   }
 
   /**
-   * Packs rows from `from` on, until one may not wait.
+   * Packs rows starting at `from`, until one has to be decoded.
    *
-   * @param siblings where the last row went that became a node. Only rows of the same directory are packed.
-   * @returns the first row that is left.
+   * @param siblings The directory of the last decoded row. Only rows of the same directory are packed.
+   * @returns The first row that was not packed.
    */
-  pack(rows: RowBlock, from: number, to: number, siblings: Siblings): number {
+  pack(rows: RowBlock, from: number, to: number, siblings: ParentDirectory): number {
     const { directory, path } = siblings
-    // Most rows that cannot wait fail here, before a prefix is made for their directory.
+    // Most rows that cannot be packed fail here, before a prefix is built for their directory.
     if (this.#filesLeft === 0 || !isPermanentFile(rows, from, directory.createdIndex)) return from
     if (siblings !== this.#siblings) {
       this.#siblings = siblings
@@ -77,13 +77,13 @@ export class Packer {
     const children = directory.children as Children<Node>
     let packed = children.packed as PackedFiles | undefined
     if (packed === undefined) {
-      this.#packing ??= new Packing(this.#bytesMax, this.tally)
+      this.#packing ??= new PackedBuffer(this.#bytesMax, this.tally)
       packed = new PackedFiles(this.#packing, `${path}/`)
       children.packed = packed
       this.directories.push(children)
     }
     const left = packed.add(rows, from, plainTo, this.#prefix.length)
-    children.noteIndex(newestIndexOf(rows, from, left))
+    children.raiseNewestIndex(newestIndexOf(rows, from, left))
     this.#filesLeft = left < plainTo ? 0 : this.#filesLeft - (left - from)
     return left
   }

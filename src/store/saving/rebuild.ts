@@ -1,21 +1,26 @@
 /**
- * From rows back to a state machine, row by row.
- *
- * Owns: what is built from rows, and which of them belong to no node. Leaves to others: reading rows (disk/checkpoint/), receiving them
- * (snapshot.ts).
+ * Rebuilds a state machine from rows, and drops orphaned rows. The rows come from `disk/checkpoint/` or from snapshot.ts.
  */
 import assert from 'node:assert'
 import type { Event } from '../events/event.ts'
 import { EventWindow } from '../events/event-blocks.ts'
 import { decodeEventRuns, decodeEvents, type EventRun, indexOfEventKey } from '../events/event-rows.ts'
-import { History } from '../events/history.ts'
+import { EventHistory } from '../events/history.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits, type StoreOptions } from '../options.ts'
 import { StateMachine } from '../state-machine.ts'
-import { Keyspace, type Siblings } from '../tree/keyspace.ts'
+import { Keyspace, type ParentDirectory } from '../tree/keyspace.ts'
 import type { Node } from '../tree/node.ts'
 import type { Packer } from './packer.ts'
 import type { RowBlock } from './row-block.ts'
-import { decodeMarks, decodeNode, type Marks, pathOfKey, proveRow, Section, zeroMarks } from './rows.ts'
+import {
+  addRowToChecksum,
+  decodeNode,
+  decodeStateMetadata,
+  emptyStateMetadata,
+  pathOfKey,
+  Section,
+  type StateMetadata,
+} from './rows.ts'
 
 /** Builds one state. Parents have to come before their children, and events in order. */
 export class Rebuilder {
@@ -29,8 +34,8 @@ export class Rebuilder {
   readonly #recent: { readonly value: Buffer; readonly count: number }[] = []
   #recentBytes = 0
   #recentEvents = 0
-  #marks: Marks | undefined
-  #siblings: Siblings | undefined
+  #marks: StateMetadata | undefined
+  #siblings: ParentDirectory | undefined
 
   /** @param packer Without it every row becomes a node at once. */
   constructor(options: StoreOptions, packer?: Packer) {
@@ -41,7 +46,7 @@ export class Rebuilder {
     this.#eventWindow = new EventWindow(this.#limits.eventsBytesMax)
   }
 
-  /** The memory that the nodes so far take. */
+  /** The memory used by the nodes added so far. */
   get bytes(): number {
     return this.#tree.bytes
   }
@@ -55,40 +60,46 @@ export class Rebuilder {
   add(key: Buffer, value: Buffer): boolean {
     if (key[0] === Section.nodes) return this.addNode(decodeNode(pathOfKey(key), value))
     if (key[0] === Section.events) this.#addEvents(key, value)
-    else if (key[0] === Section.marks) this.#marks = decodeMarks(value)
+    else if (key[0] === Section.marks) this.#marks = decodeStateMetadata(value)
     else assert.fail('a row of a state is an event, node or marks row')
     return true
   }
 
-  /** As `add`. */
+  /** Adds a decoded node. Returns false for an orphan, like `add`. */
   addNode(node: Node): boolean {
     this.#siblings = this.#tree.restore(node, this.#siblings)
     return this.#siblings !== undefined
   }
 
-  /** So many nodes will come. */
+  /** Announces how many nodes will be added. */
   expect(nodes: number): void {
     this.#packer?.expect(nodes)
   }
 
-  /** Takes the next rows as far as they can stay packed. They may be of any section. @returns the first that is left. */
+  /** Adds the next rows for as long as they can stay packed. They may be of any section. @returns The first row that was not packed. */
   pack(rows: RowBlock, from: number, to: number): number {
     if (this.#packer === undefined || this.#siblings === undefined) return from
     const left = this.#packer.pack(rows, from, to, this.#siblings)
-    for (let at = from; at < left; at += 1) proveRow(this.#tree.proof, rows.values, rows.valueFrom[at] as number)
+    for (let at = from; at < left; at += 1)
+      addRowToChecksum(this.#tree.checksum, rows.values, rows.valueFrom[at] as number)
     return left
   }
 
-  /** Notes a block of events that stays on the disk. */
-  noteEvents(runs: readonly EventRun[], bytes: number): void {
+  /** Records a block of events that stays on disk. */
+  addStoredEvents(runs: readonly EventRun[], bytes: number): void {
     for (const run of runs) this.#runs.push(run)
-    this.#eventWindow.note((runs[0] as EventRun)[0], (runs.at(-1) as EventRun)[1], bytes)
+    this.#eventWindow.addExisting((runs[0] as EventRun)[0], (runs.at(-1) as EventRun)[1], bytes)
   }
 
-  /** Ends the rows. Of no rows at all an empty store is made. The arguments are for a caller that has not added them as rows. */
+  /**
+   * Builds the state machine, which is empty if there were no rows. A caller that did not add metadata and events as rows passes them here.
+   */
   finish(marks = this.#marks, recent = this.#recent.flatMap(({ value }) => decodeEvents(value))): StateMachine {
-    assert(marks !== undefined || this.#tree.proof.count + this.#runs.length === 0, 'a state that has rows has marks')
-    const state = { tree: this.#tree, eventWindow: this.#eventWindow, marks: marks ?? zeroMarks() }
+    assert(
+      marks !== undefined || this.#tree.checksum.count + this.#runs.length === 0,
+      'a state that has rows has marks',
+    )
+    const state = { tree: this.#tree, eventWindow: this.#eventWindow, marks: marks ?? emptyStateMetadata() }
     this.#tree.advanceTo(state.marks.storeIndex)
     return new StateMachine(this.#options, { ...state, history: this.#makeHistory(state.marks, recent) })
   }
@@ -96,9 +107,9 @@ export class Rebuilder {
   #addEvents(key: Buffer, value: Buffer): void {
     const runs = decodeEventRuns(value)
     assert(runs[0]?.[0] === indexOfEventKey(key), 'an event row is filed under its first event')
-    // It is kept for people, and no part of the window.
+    // These events are retained for users, and are outside the watch window.
     if ((runs.at(-1) as EventRun)[1] <= (this.#marks?.clearedTo ?? 0)) return
-    this.noteEvents(runs, value.length)
+    this.addStoredEvents(runs, value.length)
     const count = runs.reduce((sum, [first, last]) => sum + last - first + 1, 0)
     this.#recent.push({ value: Buffer.from(value), count })
     this.#recentBytes += value.length
@@ -113,14 +124,14 @@ export class Rebuilder {
     }
   }
 
-  #makeHistory(marks: Marks, recent: readonly Event[]): History {
-    const history = new History(this.#limits, marks.clearedTo)
-    for (const [first, last] of this.#runs) history.noteIndexes(first, last)
+  #makeHistory(marks: StateMetadata, recent: readonly Event[]): EventHistory {
+    const history = new EventHistory(this.#limits, marks.clearedTo)
+    for (const [first, last] of this.#runs) history.addIndexes(first, last)
     history.saved(marks.storeIndex)
     const last = this.#runs.at(-1)?.[1]
     const from = recent[0]?.index ?? (last === undefined ? undefined : last + 1)
     if (from !== undefined && from !== this.#runs[0]?.[0] && from > history.clearedTo) history.beginMemoryAt(from)
-    for (const event of recent) history.remember(event)
+    for (const event of recent) history.cacheEvent(event)
     return history
   }
 }

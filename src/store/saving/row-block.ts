@@ -1,32 +1,32 @@
 /**
- * Rows in the order of their keys, each key once, seen where their bytes lie.
+ * A batch of rows with unique keys, in key order, stored as offsets into shared buffers.
  *
- * Owns: the form in which a start hands rows from the tables to the tree. Each step of a start runs over many rows in one loop of its own.
- * V8 optimizes such loops early. A chain of calls for each row ran unoptimized for half of the start, and was compiled many times over.
+ * Startup passes rows from the tables to the tree in this form, so that each stage is one tight loop, which V8 optimizes early. A chain of
+ * calls per row would run unoptimized for half of the startup, and be compiled many times.
  */
 import { RowSpan } from './row-span.ts'
 import type { Row } from './rows.ts'
 
-/** A block of LevelDB seldom has more rows. There is more room for those that do. */
-const ROWS_AT_FIRST = 256
-/** In place of the end of a value. */
+/** A LevelDB block seldom has more rows. The arrays grow if it does. */
+const INITIAL_CAPACITY = 256
+/** The `valueTo` of a deletion. */
 export const DELETED = -1
 
-/** Sees the rows from `from` up to, but not including, `to`. Their bytes are its own during the call only. */
-export type TakeRows<Result = void> = (rows: RowBlock, from: number, to: number) => Result
+/** Receives the rows from `from` up to, but not including, `to`. Their bytes are valid only during the call. */
+export type RowsVisitor<Result = void> = (rows: RowBlock, from: number, to: number) => Result
 
 export class RowBlock {
   keys: Buffer = Buffer.alloc(0)
   values: Buffer = this.keys
   count = 0
   /** Where each row's key lies in `keys`, and its value in `values`. */
-  keyFrom: Int32Array = new Int32Array(ROWS_AT_FIRST)
-  keyTo: Int32Array = new Int32Array(ROWS_AT_FIRST)
-  valueFrom: Int32Array = new Int32Array(ROWS_AT_FIRST)
-  valueTo: Int32Array = new Int32Array(ROWS_AT_FIRST)
+  keyFrom: Int32Array = new Int32Array(INITIAL_CAPACITY)
+  keyTo: Int32Array = new Int32Array(INITIAL_CAPACITY)
+  valueFrom: Int32Array = new Int32Array(INITIAL_CAPACITY)
+  valueTo: Int32Array = new Int32Array(INITIAL_CAPACITY)
   readonly #span = new RowSpan(this.keys, this.values)
 
-  /** What is left of `rows` when they are written in this order. Deletions stay. */
+  /** Builds a block with the last write of each key in `rows`. Deletions are kept. */
   static of(rows: readonly Row[]): RowBlock {
     const latest = new Map(rows.map((row) => [row.key.toString('latin1'), row]))
     const sorted = [...latest.keys()].sort().map((key) => latest.get(key) as Row)
@@ -57,7 +57,7 @@ export class RowBlock {
     return this.keys[this.keyFrom[at] as number] as number
   }
 
-  /** A row that is no deletion. It holds until the next call. */
+  /** Returns a view of a row that is not a deletion. It is valid until the next call. */
   span(at: number): RowSpan {
     const span = this.#span
     span.keyBytes = this.keys

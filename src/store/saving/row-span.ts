@@ -1,16 +1,16 @@
 /**
- * A row, seen where its bytes lie.
+ * A view of one row, as offsets into existing buffers.
  *
- * Owns: the form in which a start hands a single row to the tree. Making a Buffer for each key and value would cost as much as
- * building the node. Whoever hands a span over may reuse it and its bytes for the next row.
+ * Startup uses it because creating a Buffer for each key and value would cost as much as building the node. The producer may reuse a span
+ * and its bytes for the next row.
  */
 
 export class RowSpan {
-  /** The key lies in these, from `keyFrom` up to `keyTo`. */
+  /** The buffer that holds the key, from `keyFrom` up to `keyTo`. */
   keyBytes: Buffer
   keyFrom = 0
   keyTo: number
-  /** The value lies in these, from `from` up to `to`. */
+  /** The buffer that holds the value, from `from` up to `to`. */
   bytes: Buffer
   from = 0
   to: number

@@ -1,14 +1,13 @@
 /**
- * A state as rows: the form in which snapshots carry it, and in which a checkpoint keeps its nodes.
+ * Encodes the state as key-value rows, the form in which snapshots carry it and checkpoints store its nodes. Event rows are in
+ * event-rows.ts.
  *
- * Owns: the sections, keys, and the rows of nodes and marks. Leaves to others: event rows (event-rows.ts), writing them (disk/checkpoint/).
- *
- * A key is `<section> …`. In byte order of the keys a parent always comes before its children.
+ * A key begins with a section byte. In byte order of the keys, a parent always comes before its children.
  */
 import assert from 'node:assert'
 import type { StoreStatsJson } from '../../api.ts'
 import { ByteReader, type ByteWriter, f64At, utf8At } from '../bytes.ts'
-import type { Proof } from '../checksums/proof.ts'
+import type { TreeChecksum } from '../checksums/tree-checksum.ts'
 import { StoreError } from '../errors.ts'
 import { Children } from '../tree/children.ts'
 import { makeDirectory, makeFile, type Node } from '../tree/node.ts'
@@ -18,7 +17,7 @@ export type Row =
   | { readonly type: 'put'; readonly key: Buffer; readonly value: Buffer }
   | { readonly type: 'del'; readonly key: Buffer }
 
-/** A row that is there. */
+/** An existing row, as opposed to a put or a delete. */
 export type StateRow = readonly [key: Buffer, value: Buffer]
 
 /** First byte of every key. On disk and in snapshots; never reuse one. */
@@ -27,7 +26,7 @@ export const Section = {
   deadlines: 0x64,
   /** `e <index u64>`: events that follow each other, by their first index. */
   events: 0x65,
-  /** `m`: the marks. */
+  /** `m`: the state metadata. */
   marks: 0x6d,
   /** `n <path>`: a node. */
   nodes: 0x6e,
@@ -37,21 +36,21 @@ export type Section = (typeof Section)[keyof typeof Section]
 /** The counters that are kept: all of `/v2/stats/store` but the number of watchers. */
 export type Counters = Omit<StoreStatsJson, 'watchers'>
 
-/** Where a state stands. One row. */
-export interface Marks {
+/** The indexes, clock and counters of a state. They take one row, and are stored under the name `marks`. */
+export interface StateMetadata {
   readonly appliedIndex: number
   /** Term of the entry at `appliedIndex`. */
   readonly appliedTerm: number
   /** The replicated clock in milliseconds: the stamp of that entry. */
   readonly stampMs: number
   readonly storeIndex: number
-  /** Events up to this store index can no longer be looked back to. */
+  /** Events up to this store index have left the watch window. */
   readonly clearedTo: number
-  /** Of `/v2/stats/store`. */
+  /** The counters of `/v2/stats/store`. */
   readonly counters: Counters
 }
 
-export const MARKS_KEY: Buffer = Buffer.from([Section.marks])
+export const STATE_METADATA_KEY: Buffer = Buffer.from([Section.marks])
 
 /** The key of the node at `path`. */
 export function nodeKey(writer: ByteWriter, path: string): Buffer {
@@ -75,28 +74,28 @@ export function encodeNode(writer: ByteWriter, node: Node): Buffer {
   return writer.finish()
 }
 
-/** The same, as a part of the piece that `writer` builds. */
+/** Like `encodeNode`, but appends to the record that `writer` is building. */
 export function writeNode(writer: ByteWriter, node: Node): void {
   const changed = node.modifiedIndex !== node.createdIndex
-  const due = node.deadlineMs !== 0
-  writer.u8((node.dir ? NODE_DIR : 0) | (due ? NODE_TTL : 0) | (changed ? NODE_CHANGED : 0))
+  const hasTtl = node.deadlineMs !== 0
+  writer.u8((node.dir ? NODE_DIR : 0) | (hasTtl ? NODE_TTL : 0) | (changed ? NODE_CHANGED : 0))
   writer.f64(node.createdIndex)
   if (changed) writer.f64(node.modifiedIndex)
-  if (due) {
+  if (hasTtl) {
     writer.f64(node.deadlineMs)
     writer.f64(node.expirationMs)
   }
   if (node.value !== undefined) writer.text(node.value)
 }
 
-/** Counts the node whose row begins at `from`, without making it. The row has passed its checksum. */
-export function proveRow(proof: Proof, bytes: Buffer, from: number): void {
+/** Adds the node whose row begins at `from` to the tree checksum, without decoding it. The row's own checksum must be verified already. */
+export function addRowToChecksum(checksum: TreeChecksum, bytes: Buffer, from: number): void {
   const modifiedAt = modifiedIndexAt(bytes, from)
-  const deadlineMs = isTimedRow(bytes, from) ? f64At(bytes, modifiedAt + 8) : 0
-  proof.addVersion(f64At(bytes, from + 1), f64At(bytes, modifiedAt), deadlineMs)
+  const deadlineMs = rowHasTtl(bytes, from) ? f64At(bytes, modifiedAt + 8) : 0
+  checksum.addVersion(f64At(bytes, from + 1), f64At(bytes, modifiedAt), deadlineMs)
 }
 
-/** Of the node whose row begins at `from`. */
+/** The modified index of the node whose row begins at `from`. */
 export function modifiedIndexOfRow(bytes: Buffer, from: number): number {
   return f64At(bytes, modifiedIndexAt(bytes, from))
 }
@@ -107,7 +106,7 @@ function modifiedIndexAt(bytes: Buffer, from: number): number {
 }
 
 /** Whether the node whose row begins at `from` has a TTL. */
-export function isTimedRow(bytes: Buffer, from: number): boolean {
+export function rowHasTtl(bytes: Buffer, from: number): boolean {
   return ((bytes[from] as number) & NODE_TTL) !== 0
 }
 
@@ -120,13 +119,13 @@ export function decodeNode(path: string, bytes: Buffer, from = 0, to = bytes.len
   }
 }
 
-/** Of the row of a file without a TTL; -1 for every other row, and for one that `decodeNode` would refuse. */
+/** The created index of a file without a TTL. Returns -1 for any other row, and for one that `decodeNode` would reject. */
 export function createdIndexOfPermanentFile(bytes: Buffer, from: number, to: number): number {
   const flags = bytes[from]
   if ((flags !== 0 && flags !== NODE_CHANGED) || to - from < (flags === 0 ? 9 : 17)) return -1
   const createdIndex = f64At(bytes, from + 1)
-  const isSound = Number.isSafeInteger(createdIndex) && (flags === 0 || Number.isSafeInteger(f64At(bytes, from + 9)))
-  return isSound ? createdIndex : -1
+  const isValid = Number.isSafeInteger(createdIndex) && (flags === 0 || Number.isSafeInteger(f64At(bytes, from + 9)))
+  return isValid ? createdIndex : -1
 }
 
 function readNode(path: string, reader: ByteReader): Node {
@@ -134,9 +133,9 @@ function readNode(path: string, reader: ByteReader): Node {
   assert(flags <= (NODE_DIR | NODE_TTL | NODE_CHANGED), 'flags of a node are known')
   const createdIndex = reader.f64()
   const modifiedIndex = (flags & NODE_CHANGED) === 0 ? createdIndex : reader.f64()
-  const due = (flags & NODE_TTL) !== 0
-  const deadlineMs = due ? reader.f64() : 0
-  const expirationMs = due ? reader.f64() : 0
+  const hasTtl = (flags & NODE_TTL) !== 0
+  const deadlineMs = hasTtl ? reader.f64() : 0
+  const expirationMs = hasTtl ? reader.f64() : 0
   assert(Number.isSafeInteger(createdIndex) && Number.isSafeInteger(modifiedIndex), 'indexes are safe integers')
   if ((flags & NODE_DIR) === 0) {
     return makeFile(path, reader.text(), createdIndex, modifiedIndex, deadlineMs, expirationMs)
@@ -145,9 +144,9 @@ function readNode(path: string, reader: ByteReader): Node {
   return makeDirectory(path, createdIndex, deadlineMs, expirationMs, new Children(), modifiedIndex)
 }
 
-const MARKS_VERSION = 1
+const METADATA_VERSION = 1
 
-/** In the order of the wire, and of the row. Add at the end, with a new marks version. */
+/** The order of the counters in the JSON and in the row. Add new ones at the end, with a new `METADATA_VERSION`. */
 const COUNTER_NAMES = [
   'getsSuccess',
   'getsFail',
@@ -166,28 +165,26 @@ const COUNTER_NAMES = [
   'expireCount',
 ] as const
 
-/** Counters of a store that never did anything. */
 export function zeroCounters(): Counters {
   return Object.fromEntries(COUNTER_NAMES.map((name) => [name, 0])) as unknown as Counters
 }
 
-/** The marks' row value. */
-export function encodeMarks(writer: ByteWriter, marks: Marks): Buffer {
-  writer.u8(MARKS_VERSION)
-  writer.f64(marks.appliedIndex)
-  writer.f64(marks.appliedTerm)
-  writer.f64(marks.stampMs)
-  writer.f64(marks.storeIndex)
-  writer.f64(marks.clearedTo)
-  for (const name of COUNTER_NAMES) writer.f64(marks.counters[name])
+export function encodeStateMetadata(writer: ByteWriter, metadata: StateMetadata): Buffer {
+  writer.u8(METADATA_VERSION)
+  writer.f64(metadata.appliedIndex)
+  writer.f64(metadata.appliedTerm)
+  writer.f64(metadata.stampMs)
+  writer.f64(metadata.storeIndex)
+  writer.f64(metadata.clearedTo)
+  for (const name of COUNTER_NAMES) writer.f64(metadata.counters[name])
   return writer.finish()
 }
 
-/** Reads the marks. Throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER. */
-export function decodeMarks(value: Buffer): Marks {
+/** Throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER. */
+export function decodeStateMetadata(value: Buffer): StateMetadata {
   const reader = new ByteReader(value)
   const version = reader.u8()
-  if (version !== MARKS_VERSION) {
+  if (version !== METADATA_VERSION) {
     throw new StoreError(
       'MUSTER_DATA_FORMAT_NEWER',
       `cannot read marks of version ${version}: this data needs a newer muster`,
@@ -204,7 +201,7 @@ export function decodeMarks(value: Buffer): Marks {
   return { appliedIndex, appliedTerm, stampMs, storeIndex, clearedTo, counters }
 }
 
-/** Marks of a store to which nothing was applied. */
-export function zeroMarks(): Marks {
+/** The metadata of a store to which nothing was applied. */
+export function emptyStateMetadata(): StateMetadata {
   return { appliedIndex: 0, appliedTerm: 0, stampMs: 0, storeIndex: 0, clearedTo: 0, counters: zeroCounters() }
 }

@@ -1,11 +1,11 @@
 /**
- * Users, roles, tokens and the auth flag, as a typed view of the reserved subtree.
+ * Users, roles, tokens and the auth flag, as a typed view of the reserved subtree. `auth/` interprets the records.
  *
- * Owns: `0/auth/users/<name>`, `0/auth/roles/<name>`, `0/auth/tokens/<id>`, `0/auth/enabled` and `0/auth/changed`, whose `modifiedIndex` is the store
- * index of the last change; what the auth command does to them. Leaves to others: what a record says and which change is right (auth/).
+ * They are stored at `0/auth/users/<name>`, `0/auth/roles/<name>`, `0/auth/tokens/<id>` and `0/auth/enabled`. The `modifiedIndex` of
+ * `0/auth/changed` is the store index of the last change.
  *
- * As in etcd each put takes one store index, and the very first change four more (for the directories that etcd makes). Unlike
- * there no change makes an event.
+ * As in etcd, each put takes one store index, and the very first change four more, for the nodes that etcd creates. Unlike in etcd, no
+ * change makes an event.
  */
 import assert from 'node:assert'
 import type { AccessCommand, AuthCommand } from '../commands/command.ts'
@@ -16,7 +16,7 @@ import { ownString } from './path.ts'
 const ROOT = '0/auth'
 const ENABLED = 'enabled'
 const CHANGED = 'changed'
-/** What etcd spends on its three directories before it notes that auth is off. */
+/** The store indexes that etcd uses for its three directories, before it records that auth is off. */
 const DIRECTORY_STEPS = 3
 
 export type AuthSection = 'users' | 'roles' | 'tokens'
@@ -29,13 +29,13 @@ export class AuthTable {
   #enabled = false
   #index = 0
 
-  /** @param tree The tree that counts now; it is another one after a snapshot was installed. */
+  /** @param tree Returns the current tree, which is replaced when a snapshot is installed. */
   constructor(tree: () => Keyspace) {
     this.#tree = tree
     this.refresh()
   }
 
-  /** Whether requests are judged. Read on every request. */
+  /** Whether authentication is enabled. Read on every request. */
   get enabled(): boolean {
     return this.#enabled
   }
@@ -73,7 +73,7 @@ export class AuthTable {
     return length
   }
 
-  /** Says that the subtree changed. Called by the state machine. */
+  /** Reloads the cached values. The state machine calls this when the subtree changes. */
   refresh(): void {
     this.#enabled = this.#tree().find(`${ROOT}/${ENABLED}`)?.value === 'true'
     this.#index = this.#tree().find(`${ROOT}/${CHANGED}`)?.modifiedIndex ?? 0
@@ -84,16 +84,16 @@ export function authPath(key: string): string {
   return `${ROOT}/${key}`
 }
 
-/** Makes the change, all of it, unless the state it was computed from is no longer the present one: then false, and nothing happens. */
+/** Applies all puts. Returns false, and changes nothing, if auth has changed since the command was computed. */
 export function putAuth(tree: Keyspace, command: AuthCommand | AccessCommand): boolean {
-  const present = tree.find(`${ROOT}/${CHANGED}`)?.modifiedIndex ?? 0
-  if (present !== command.prevAuthIndex) return false
-  if (present === 0) {
+  const currentIndex = tree.find(`${ROOT}/${CHANGED}`)?.modifiedIndex ?? 0
+  if (currentIndex !== command.prevAuthIndex) return false
+  if (currentIndex === 0) {
     for (let step = 0; step < DIRECTORY_STEPS; step += 1) tree.advance()
     write(tree, ENABLED, 'false', tree.advance())
   }
   for (const { key, value } of command.puts) write(tree, key, value, tree.advance())
-  if (present === 0 || command.puts.length > 0) write(tree, CHANGED, '', tree.storeIndex)
+  if (currentIndex === 0 || command.puts.length > 0) write(tree, CHANGED, '', tree.storeIndex)
   return true
 }
 

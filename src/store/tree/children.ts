@@ -1,11 +1,9 @@
 /**
- * What a directory holds, by name.
+ * The children of a directory, by name. It also tracks hidden children, subdirectories and the newest index, so that no query has to scan
+ * every child.
  *
- * Owns: finding a child, and what is known of a million keys without looking at each: the census for a listing, and the newest index.
- *
- * A child is filed under a hash of its name, and the name is read from its key. V8 puts each string that is a key of a Map into one table,
- * and walks that table while the program stands still for a full garbage collection: some 60 ms for a million names. Only a child whose
- * hash is taken is filed under its name.
+ * A child is keyed by a hash of its name, and the name is read from its key. V8 interns each string that is a Map key, and scans that table
+ * during the pause of a full garbage collection: some 60 ms for a million names. Only a child whose hash collides is keyed by its name.
  */
 import assert from 'node:assert'
 import { ownString } from './path.ts'
@@ -16,42 +14,42 @@ const UNDERSCORE = 95
 let nextSeed = 0
 
 /** Seeds the hashes of directories made from now on, so that clients cannot choose names that slow them down. No result depends on it. */
-export function seedNames(seed: number): void {
+export function seedNameHashes(seed: number): void {
   nextSeed = seed | 0
 }
 
-/** Children that are still bytes (`packed-files.ts`). Each is handed out once. */
-export interface Packed<Child> {
+/** Children that are not decoded yet (`packed-files.ts`). Each is returned once. */
+export interface PackedChildren<Child> {
   readonly size: number
   take(name: string): Child | undefined
   takeNext(): Child | undefined
 }
 
-interface Filed<Child extends Filed<Child>> {
+interface ChildLike<Child extends ChildLike<Child>> {
   readonly key: string
   readonly modifiedIndex: number
   readonly children: Children<Child> | undefined
 }
 
 /** `Child` is always `Node`. It is a parameter because a node holds its children, so `node.ts` imports this file. */
-export class Children<Child extends Filed<Child>> {
+export class Children<Child extends ChildLike<Child>> {
   /** Children that listings leave out. */
   hiddenCount = 0
   /** Names of the child directories. Undefined: there are none. */
   directories: Set<string> | undefined = undefined
-  /** Files that a start left as bytes. Each becomes a node when it is first asked for. */
-  packed: Packed<Child> | undefined = undefined
+  /** Files that were left undecoded at startup. Each becomes a node on first access. */
+  packed: PackedChildren<Child> | undefined = undefined
   readonly #nodes = new Map<number | string, Child>()
   readonly #seed = nextSeed
   /** Where the name begins in the key of each child. */
   #nameAt = 0
-  /** The hash of each child that is filed under its name, with how many they are. */
-  #shared: Map<number, number> | undefined
-  /** Those among which the directory itself hangs. */
-  #above: Children<Child> | undefined
+  /** For each colliding hash, the number of children that are keyed by name instead. */
+  #collisions: Map<number, number> | undefined
+  /** The children of the parent directory. */
+  #parent: Children<Child> | undefined
   #newestIndex = 0
 
-  /** The highest `modifiedIndex` that was hung here or further below. It does not fall when that node is taken away. */
+  /** The highest `modifiedIndex` ever stored in this subtree. It does not decrease when that node is removed. */
   get newestIndex(): number {
     return this.#newestIndex
   }
@@ -65,7 +63,7 @@ export class Children<Child extends Filed<Child>> {
     const hash = hashName(name, this.#seed)
     const node = this.#nodes.get(hash)
     if (node !== undefined && this.#isNamed(node, name)) return node
-    return this.#shared?.has(hash) === true ? this.#nodes.get(name) : undefined
+    return this.#collisions?.has(hash) === true ? this.#nodes.get(name) : undefined
   }
 
   has(name: string): boolean {
@@ -91,26 +89,26 @@ export class Children<Child extends Filed<Child>> {
     for (const node of this.values()) yield [node.key.slice(this.#nameAt), node]
   }
 
-  /** Puts a child in place, new or over the one of that name. Its key ends with `name`. A directory is never replaced by a file. */
-  hang(name: string, node: Child): void {
+  /** Adds a child, or replaces the one with that name. Its key ends with `name`. A directory is never replaced by a file. */
+  set(name: string, node: Child): void {
     this.#unpackNamed(name)
-    this.#file(name, node)
+    this.#insert(name, node)
   }
 
-  /** As `hang`, over a child that is known to be there. No names have to be compared then. */
+  /** Like `set`, for a child that is known to exist. It avoids comparing names. */
   replace(name: string, old: Child, node: Child): void {
     const hash = hashName(name, this.#seed)
     this.#nodes.set(this.#nodes.get(hash) === old ? hash : name, node)
-    this.noteIndex(node.modifiedIndex)
+    this.raiseNewestIndex(node.modifiedIndex)
   }
 
-  /** Notes the `modifiedIndex` of a child, here and in all directories above. */
-  noteIndex(index: number): void {
+  /** Raises `newestIndex` to a child's `modifiedIndex`, here and in all ancestors. */
+  raiseNewestIndex(index: number): void {
     let level: Children<Child> | undefined = this
-    for (; level !== undefined && level.#newestIndex < index; level = level.#above) level.#newestIndex = index
+    for (; level !== undefined && level.#newestIndex < index; level = level.#parent) level.#newestIndex = index
   }
 
-  /** Makes nodes of up to `countMax` packed files. @returns how many that were. */
+  /** Decodes up to `countMax` packed files into nodes. @returns The number decoded. */
   unpack(countMax: number): number {
     let count = 0
     for (; count < countMax && this.packed !== undefined; count += 1) {
@@ -119,58 +117,57 @@ export class Children<Child extends Filed<Child>> {
         this.packed = undefined
         break
       }
-      // The first child of a directory is never packed, so it is known where names begin.
-      this.#file(node.key.slice(this.#nameAt), node)
+      // The first child of a directory is never packed, so `#nameAt` is already set.
+      this.#insert(node.key.slice(this.#nameAt), node)
     }
     return count
   }
 
-  /** Takes a child away. */
-  unhang(name: string): void {
+  delete(name: string): void {
     this.#unpackNamed(name)
     const hash = hashName(name, this.#seed)
-    const place = this.#placeOf(name, hash)
-    if (!this.#nodes.delete(place)) return
-    this.#count(name, hash, place, -1)
+    const mapKey = this.#mapKeyOf(name, hash)
+    if (!this.#nodes.delete(mapKey)) return
+    this.#updateCounts(name, hash, mapKey, -1)
     this.directories?.delete(name)
     if (this.directories?.size === 0) this.directories = undefined
   }
 
   #unpackNamed(name: string): void {
     const node = this.packed?.take(name)
-    if (node !== undefined) this.#file(name, node)
+    if (node !== undefined) this.#insert(name, node)
   }
 
-  #file(name: string, node: Child): void {
+  #insert(name: string, node: Child): void {
     this.#nameAt = node.key.length - name.length
     assert(node.key.charCodeAt(this.#nameAt - 1) === SLASH, 'the key of a child ends with its name')
     const before = this.#nodes.size
     const hash = hashName(name, this.#seed)
-    const place = this.#placeOf(name, hash)
-    this.#nodes.set(place, node)
-    if (this.#nodes.size > before) this.#count(name, hash, place, 1)
-    this.noteIndex(node.modifiedIndex)
+    const mapKey = this.#mapKeyOf(name, hash)
+    this.#nodes.set(mapKey, node)
+    if (this.#nodes.size > before) this.#updateCounts(name, hash, mapKey, 1)
+    this.raiseNewestIndex(node.modifiedIndex)
     if (node.children === undefined) return
-    node.children.#above = this
+    node.children.#parent = this
     this.directories ??= new Set()
     this.directories.add(ownString(name))
   }
 
-  /** Where the child of this name is filed, or would be. */
-  #placeOf(name: string, hash: number): number | string {
-    const holder = this.#nodes.get(hash)
-    if (holder !== undefined) return this.#isNamed(holder, name) ? hash : ownString(name)
-    // The child that had taken its hash may be gone.
-    return this.#shared?.has(hash) === true && this.#nodes.has(name) ? name : hash
+  /** The Map key under which the child with this name is, or would be, stored. */
+  #mapKeyOf(name: string, hash: number): number | string {
+    const existing = this.#nodes.get(hash)
+    if (existing !== undefined) return this.#isNamed(existing, name) ? hash : ownString(name)
+    // The child that it collided with may have been removed.
+    return this.#collisions?.has(hash) === true && this.#nodes.has(name) ? name : hash
   }
 
-  #count(name: string, hash: number, place: number | string, step: 1 | -1): void {
+  #updateCounts(name: string, hash: number, mapKey: number | string, step: 1 | -1): void {
     if (isHiddenName(name)) this.hiddenCount += step
-    if (place === hash) return
-    this.#shared ??= new Map()
-    const count = (this.#shared.get(hash) ?? 0) + step
-    if (count > 0) this.#shared.set(hash, count)
-    else this.#shared.delete(hash)
+    if (mapKey === hash) return
+    this.#collisions ??= new Map()
+    const count = (this.#collisions.get(hash) ?? 0) + step
+    if (count > 0) this.#collisions.set(hash, count)
+    else this.#collisions.delete(hash)
   }
 
   #isNamed({ key }: Child, name: string): boolean {
@@ -184,7 +181,7 @@ export function isHiddenName(name: string): boolean {
   return name.charCodeAt(0) === UNDERSCORE
 }
 
-/** 30 bits, which V8 keeps without an object. */
+/** A 30-bit hash, which V8 stores as a small integer without a heap object. */
 export function hashName(name: string, seed: number): number {
   let hash = seed
   for (let at = 0; at < name.length; at += 1) {

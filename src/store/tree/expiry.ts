@@ -1,66 +1,64 @@
 /**
- * Which nodes fall due, soonest first.
+ * A min-heap of the nodes that have a TTL, ordered by (deadline, key). Every node stores its slot, so renewing or removing a key leaves no
+ * stale entry.
  *
- * Owns: a heap ordered by (deadline, key), in which every node knows its slot, so that renewing or removing a
- * key leaves nothing behind. Leaves to others: the clock, and what expiring does (removals.ts).
+ * A refresh moves a node from near the top to the bottom, and each node visited on the way is a cache miss. So the heap is wide and
+ * shallow, and keeps the deadlines in a separate array.
  *
- * A refresh takes a node from near the top to the bottom, and each node that it looks at on the way is a cache miss. So the heap is
- * wide and flat, and has the deadlines in an array of their own.
- *
- * The keys of a fleet are renewed long before they fall due, so their order hardly ever matters. They wait unsorted, in one cohort for each
- * second. The heap holds the cohort, and takes in its nodes only if that second comes.
+ * Service registrations are renewed long before they expire, so their order rarely matters. They wait unsorted, in one bucket per second.
+ * The heap holds the bucket, and takes in its nodes only when that second arrives.
  */
 import assert from 'node:assert'
 import type { Node } from './node.ts'
 
-/** Slots below each slot. Their deadlines fill one cache line. */
-const WIDTH = 8
-const COHORT_MS = 1000
+/** Children per heap slot. Their deadlines fill one cache line. */
+const ARITY = 8
+const BUCKET_MS = 1000
 
-/** It sorts before all its nodes. Their `dueSlot` is their place in `nodes`. */
-interface Cohort extends Pick<Node, 'deadlineMs' | 'dueSlot'> {
+/** The renewed nodes that expire in one second. The bucket sorts before all of them, and their `dueSlot` is their position in `nodes`. */
+interface ExpiryBucket extends Pick<Node, 'deadlineMs' | 'dueSlot'> {
   readonly key: ''
   readonly nodes: Node[]
 }
 
-type Item = Node | Cohort
+type HeapItem = Node | ExpiryBucket
 
 /** Nodes with a deadline. The order of equal deadlines is that of the keys, so that all members agree. */
 export class ExpiryHeap {
-  readonly #heap: Item[] = []
+  readonly #heap: HeapItem[] = []
   readonly #deadlinesMs: number[] = []
-  /** By their second. None is empty. */
-  readonly #cohorts = new Map<number, Cohort>()
-  #inCohorts = 0
+  /** The buckets by their second. None is empty. */
+  readonly #buckets = new Map<number, ExpiryBucket>()
+  #nodesInBuckets = 0
 
   /** How many nodes have a deadline. */
   get size(): number {
-    return this.#heap.length - this.#cohorts.size + this.#inCohorts
+    return this.#heap.length - this.#buckets.size + this.#nodesInBuckets
   }
 
-  /** No node falls due earlier. Undefined: there is none. */
+  /** A lower bound for the earliest deadline. Undefined if there are no nodes. */
   get earliestMs(): number | undefined {
     return this.#deadlinesMs[0]
   }
 
-  /** The node that falls due first, unless that is after `untilMs`. */
+  /** The node that expires first, unless that is after `untilMs`. */
   peek(untilMs = Number.POSITIVE_INFINITY): Node | undefined {
     for (let top = this.#heap[0]; top !== undefined && top.deadlineMs <= untilMs; top = this.#heap[0]) {
       if (!('nodes' in top)) return top
-      this.#dissolve(top)
+      this.#expandBucket(top)
     }
     return undefined
   }
 
-  /** A copy, in no order. */
+  /** Returns an unordered copy of all nodes. */
   all(): Node[] {
     const nodes = this.#heap.slice()
-    // From the back, so that no cohort is moved before its turn. No node is looked at, which would be a cache miss for each.
-    for (const { dueSlot } of [...this.#cohorts.values()].sort((one, other) => other.dueSlot - one.dueSlot)) {
-      nodes[dueSlot] = nodes.at(-1) as Item
+    // Remove buckets from the back, so that none moves before it is removed. Nodes are not dereferenced, since each would be a cache miss.
+    for (const { dueSlot } of [...this.#buckets.values()].sort((one, other) => other.dueSlot - one.dueSlot)) {
+      nodes[dueSlot] = nodes.at(-1) as HeapItem
       nodes.pop()
     }
-    for (const cohort of this.#cohorts.values()) for (const node of cohort.nodes) nodes.push(node)
+    for (const bucket of this.#buckets.values()) for (const node of bucket.nodes) nodes.push(node)
     return nodes as Node[]
   }
 
@@ -70,36 +68,36 @@ export class ExpiryHeap {
     this.#push(node)
   }
 
-  /** Takes a node out; does nothing when it is not in. */
+  /** Removes a node. Does nothing if it is not in the heap. */
   remove(node: Node): void {
     const slot = node.dueSlot
     if (slot === -1) return
-    if (this.#heap[slot] === node) return this.#pull(node)
-    const cohort = this.#cohorts.get(secondOf(node))
-    assert(cohort?.nodes[slot] === node, 'a node in the expiry heap is where it says')
-    const last = cohort.nodes.pop() as Node
-    if (last !== node) cohort.nodes[slot] = last
+    if (this.#heap[slot] === node) return this.#removeItem(node)
+    const bucket = this.#buckets.get(secondOf(node))
+    assert(bucket?.nodes[slot] === node, 'a node in the expiry heap is where it says')
+    const last = bucket.nodes.pop() as Node
+    if (last !== node) bucket.nodes[slot] = last
     last.dueSlot = slot
     node.dueSlot = -1
-    this.#inCohorts -= 1
-    if (cohort.nodes.length === 0) this.#dissolve(cohort)
+    this.#nodesInBuckets -= 1
+    if (bucket.nodes.length === 0) this.#expandBucket(bucket)
   }
 
   /** As `replace`, for a node that will probably be renewed again in time. */
   renew(old: Node, node: Node): void {
     this.remove(old)
     const second = secondOf(node)
-    let cohort = this.#cohorts.get(second)
-    if (cohort === undefined) {
-      cohort = { key: '', deadlineMs: second * COHORT_MS, dueSlot: -1, nodes: [] }
-      this.#cohorts.set(second, cohort)
-      this.#push(cohort)
+    let bucket = this.#buckets.get(second)
+    if (bucket === undefined) {
+      bucket = { key: '', deadlineMs: second * BUCKET_MS, dueSlot: -1, nodes: [] }
+      this.#buckets.set(second, bucket)
+      this.#push(bucket)
     }
-    node.dueSlot = cohort.nodes.push(node) - 1
-    this.#inCohorts += 1
+    node.dueSlot = bucket.nodes.push(node) - 1
+    this.#nodesInBuckets += 1
   }
 
-  /** Puts the record that replaces `old` in its place, or adds or removes, as their deadlines ask. */
+  /** Replaces `old` with `node`. If only one of them has a deadline, this is an addition or a removal. */
   replace(old: Node, node: Node): void {
     if (node.deadlineMs === 0) {
       this.remove(old)
@@ -109,64 +107,64 @@ export class ExpiryHeap {
     } else {
       const slot = old.dueSlot
       old.dueSlot = -1
-      this.#settle(slot, node)
+      this.#sift(slot, node)
     }
   }
 
-  #dissolve(cohort: Cohort): void {
-    this.#pull(cohort)
-    this.#cohorts.delete(secondOf(cohort))
-    this.#inCohorts -= cohort.nodes.length
-    for (const node of cohort.nodes) this.#push(node)
+  #expandBucket(bucket: ExpiryBucket): void {
+    this.#removeItem(bucket)
+    this.#buckets.delete(secondOf(bucket))
+    this.#nodesInBuckets -= bucket.nodes.length
+    for (const node of bucket.nodes) this.#push(node)
   }
 
-  #push(item: Item): void {
+  #push(item: HeapItem): void {
     this.#place(this.#heap.length, item)
-    this.#settle(item.dueSlot, item)
+    this.#sift(item.dueSlot, item)
   }
 
-  #pull(item: Item): void {
+  #removeItem(item: HeapItem): void {
     const slot = item.dueSlot
     item.dueSlot = -1
-    const last = this.#heap.pop() as Item
+    const last = this.#heap.pop() as HeapItem
     this.#deadlinesMs.pop()
-    if (last !== item) this.#settle(slot, last)
+    if (last !== item) this.#sift(slot, last)
   }
 
   /** Moves a node from a slot up or down, to where it belongs. */
-  #settle(from: number, node: Item): void {
+  #sift(from: number, node: HeapItem): void {
     let slot = from
     for (let parent = parentOf(slot); slot > 0 && !this.#isBefore(parent, node); parent = parentOf(slot)) {
-      this.#place(slot, this.#heap[parent] as Item)
+      this.#place(slot, this.#heap[parent] as HeapItem)
       slot = parent
     }
-    for (let child = this.#firstBelow(slot); slot >= from && child !== -1 && this.#isBefore(child, node); ) {
-      this.#place(slot, this.#heap[child] as Item)
+    for (let child = this.#earliestChild(slot); slot >= from && child !== -1 && this.#isBefore(child, node); ) {
+      this.#place(slot, this.#heap[child] as HeapItem)
       slot = child
-      child = this.#firstBelow(slot)
+      child = this.#earliestChild(slot)
     }
     this.#place(slot, node)
   }
 
-  /** The slot right below that falls due first; -1: there is none. */
-  #firstBelow(slot: number): number {
+  /** The child slot with the earliest deadline, or -1 if there is none. */
+  #earliestChild(slot: number): number {
     const deadlinesMs = this.#deadlinesMs
-    let first = slot * WIDTH + 1
+    let first = slot * ARITY + 1
     if (first >= deadlinesMs.length) return -1
-    const end = Math.min(first + WIDTH, deadlinesMs.length)
+    const end = Math.min(first + ARITY, deadlinesMs.length)
     for (let other = first + 1; other < end; other += 1) {
       const aheadMs = (deadlinesMs[first] as number) - (deadlinesMs[other] as number)
-      if (aheadMs > 0 || (aheadMs === 0 && this.#isBefore(other, this.#heap[first] as Item))) first = other
+      if (aheadMs > 0 || (aheadMs === 0 && this.#isBefore(other, this.#heap[first] as HeapItem))) first = other
     }
     return first
   }
 
-  #isBefore(slot: number, { deadlineMs, key }: Item): boolean {
+  #isBefore(slot: number, { deadlineMs, key }: HeapItem): boolean {
     const ownMs = this.#deadlinesMs[slot] as number
-    return ownMs !== deadlineMs ? ownMs < deadlineMs : (this.#heap[slot] as Item).key < key
+    return ownMs !== deadlineMs ? ownMs < deadlineMs : (this.#heap[slot] as HeapItem).key < key
   }
 
-  #place(slot: number, node: Item): void {
+  #place(slot: number, node: HeapItem): void {
     this.#heap[slot] = node
     this.#deadlinesMs[slot] = node.deadlineMs
     node.dueSlot = slot
@@ -174,9 +172,9 @@ export class ExpiryHeap {
 }
 
 function parentOf(slot: number): number {
-  return Math.floor((slot - 1) / WIDTH)
+  return Math.floor((slot - 1) / ARITY)
 }
 
-function secondOf({ deadlineMs }: Item): number {
-  return Math.floor(deadlineMs / COHORT_MS)
+function secondOf({ deadlineMs }: HeapItem): number {
+  return Math.floor(deadlineMs / BUCKET_MS)
 }

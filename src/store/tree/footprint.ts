@@ -1,45 +1,45 @@
 /**
- * How much memory keys take, counted rather than measured.
+ * Computes the memory that nodes take from their sizes, instead of measuring the heap.
  *
- * Owns: the sizes, which are those of V8 on a 64-bit machine; `tests/store/tree/footprint.test.ts` holds them against the real heap. A count is
- * known before a write is applied, is equal on all members, and falls with a delete. The size of the heap does none of that, since it includes
- * garbage. Leaves to others: adding up (`keyspace.ts`), and how much is too much (`server/health/memory-rules.ts`).
+ * The sizes are those of V8 on a 64-bit machine, and `tests/store/tree/footprint.test.ts` checks them against the real heap. Unlike the
+ * heap size, which includes garbage, this figure is known before a write is applied, is equal on all members, and falls with a delete.
+ * `keyspace.ts` keeps the total, and `server/health/memory-rules.ts` sets the limits.
  */
 import { Buffer } from 'node:buffer'
 import type { Node } from './node.ts'
 
-/** The record, the heads of its two strings, its place in its directory's table, and room for a TTL. */
+/** The node object, the headers of its two strings, its slot in the directory's map, and space for a TTL. */
 export const FILE_BYTES = 240
-/** The same with a table of children, and a place among the names of its parent's directories. */
+/** Like `FILE_BYTES`, plus a map of children and a slot in its parent's set of subdirectories. */
 const DIRECTORY_BYTES = 750
 
-/** What one of V8's pages holds. A string of up to half of that lies within one page, and what is left at the end is lost. */
+/** The capacity of a V8 heap page. A string of up to half this size never spans pages, so the remainder of a page is wasted. */
 const PAGE_BYTES = 255 * 1024
-/** With shorter strings that loss is not worth counting. */
+/** For shorter strings, the wasted part of a page is negligible. */
 const PAGED_BYTES_MIN = 8 * 1024
 
-/** A sum that several owners keep. */
-export interface Tally {
+/** A byte count that several objects update. */
+export interface ByteCounter {
   bytes: number
 }
 
-/** It does not read the value. */
+/** The memory of a node. Its value is not scanned. */
 export function nodeBytes({ key, value, valueBytes }: Node): number {
   return value === undefined ? directoryBytes(key) : FILE_BYTES + textBytes(key) + textBytes(value, valueBytes)
 }
 
-/** Its name is kept a second time, by its parent. */
+/** The memory of a directory. Its parent keeps a second copy of its name. */
 export function directoryBytes(key: string): number {
   return DIRECTORY_BYTES + textBytes(key) + 2 * (key.length - key.lastIndexOf('/'))
 }
 
 /**
- * One character beyond ASCII can make V8 keep the whole string with two bytes for each. On the disk one may take three.
+ * The size of a string. One non-ASCII character can make V8 use two bytes for every character. On disk a character may take three.
  *
- * @param savedBytes Its length in UTF-8. Give it for a stored value, so that a short request does not read a long one.
+ * @param utf8Bytes Pass it for a stored value, so that a small request does not have to scan a long value.
  */
-export function textBytes(text: string, savedBytes = Buffer.byteLength(text)): number {
-  const bytes = savedBytes === text.length ? savedBytes : 2 * text.length
-  if (bytes < PAGED_BYTES_MIN || bytes > PAGE_BYTES / 2) return Math.max(bytes, savedBytes)
-  return Math.max(Math.ceil(PAGE_BYTES / Math.floor(PAGE_BYTES / bytes)), savedBytes)
+export function textBytes(text: string, utf8Bytes = Buffer.byteLength(text)): number {
+  const bytes = utf8Bytes === text.length ? utf8Bytes : 2 * text.length
+  if (bytes < PAGED_BYTES_MIN || bytes > PAGE_BYTES / 2) return Math.max(bytes, utf8Bytes)
+  return Math.max(Math.ceil(PAGE_BYTES / Math.floor(PAGE_BYTES / bytes)), utf8Bytes)
 }

@@ -1,21 +1,21 @@
 /**
- * Store indexes that a recovery has skipped, because the lost part of the cluster may have used them.
+ * Records at `0/gaps` the store indexes that a recovery skipped, because the lost part of the cluster may have used them.
  *
- * Owns: `0/gaps`. A watcher that asks for such an index has seen changes that no longer exist, and has to read again. One that asks for an
- * earlier index has missed nothing.
+ * A watcher that requests such an index has seen changes that no longer exist, and has to re-read. A watcher that requests an earlier index
+ * has missed nothing.
  */
 import type { Keyspace } from './keyspace.ts'
 import { makeFile } from './node.ts'
 
 const PATH = '0/gaps'
-/** With more, the two oldest become one. */
+/** Beyond this number, the two oldest gaps are merged. */
 const GAPS_MAX = 8
 
-/** The last index that was used before it, and the last that was skipped. */
+/** The last index used before the gap, and the last index skipped. */
 type Gap = readonly [from: number, to: number]
 
-/** Not for a running cluster: this is no command. */
-export function leaveGap(tree: Keyspace, to: number): void {
+/** Skips the store index to `to`, and records the gap. This is not replicated, so it must not be used in a running cluster. */
+export function addIndexGap(tree: Keyspace, to: number): void {
   const gaps: Gap[] = [...gapsOf(tree), [tree.storeIndex, to]]
   if (gaps.length > GAPS_MAX) gaps.splice(0, 2, [(gaps[0] as Gap)[0], (gaps[1] as Gap)[1]])
   tree.advanceTo(to)

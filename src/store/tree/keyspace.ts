@@ -1,48 +1,45 @@
 /**
- * The tree of keys and directories.
+ * The tree of keys and directories, with its store index, memory count, checksum and the changes since the last checkpoint.
  *
- * Owns: the two roots, walking, putting and taking nodes, the store index, the memory that they take, their proof, and which
- * changed since the last checkpoint. Leaves to others: what each command does (writes.ts, comparisons.ts, removals.ts), rows (rows.ts).
- *
- * Taking a directory away is one step however much is in it: the directory is unhooked, and what was below it is swept
- * from heap and counts later, in pieces (`sweep`). Until then such an orphan is told apart by not being found in the tree.
+ * Removing a directory takes constant time: it is detached, and its descendants are removed from the expiry heap and the counts later, in
+ * batches (`sweep`). Until then they are *orphans*, which are recognized by not being found in the tree.
  */
 import assert from 'node:assert'
 import { ErrorCode } from '../../api.ts'
-import { Proof } from '../checksums/proof.ts'
-import { type Failure, failure } from '../commands/outcome.ts'
-import { type Change, Changed } from './changed.ts'
+import { TreeChecksum } from '../checksums/tree-checksum.ts'
+import { type CommandFailure, failure } from '../commands/outcome.ts'
+import { ChangedNodes, type NodeChange } from './changed-nodes.ts'
 import { Children } from './children.ts'
 import { ExpiryHeap } from './expiry.ts'
-import { nodeBytes, type Tally } from './footprint.ts'
+import { type ByteCounter, nodeBytes } from './footprint.ts'
 import { makeDirectory, type Node } from './node.ts'
 import { ownString, RESERVED_ROOT, ROOT } from './path.ts'
 
-/** Orphans that asking for the next node to fall due may meet, so that a leader that asks each turn is not held up. */
+/** Orphans that `nextDue` skips in one call, so that a leader that calls it in every iteration is not blocked. */
 const ORPHANS_SKIPPED_MAX = 1000
 
-/** Where a walk along a path ended. One record, overwritten by every walk. */
-export interface Cursor {
+/** The result of walking a path. There is one cursor object, which every walk overwrites. */
+export interface TreeCursor {
   /** The last directory that exists on the way. */
   directory: Node
   /** The node at the path, if there is one. */
   node: Node | undefined
-  /** Name of the node in `directory`, existing or not; means nothing unless the walk got that far, see `rest`. */
+  /** The node's name in `directory`, whether or not it exists. Valid only if the walk got that far; see `rest`. */
   name: string
-  /** Position in the path of the first component that is missing; that of the name when only the node may be. */
+  /** The offset in the path of the first missing component, or of the last component if all ancestors exist. */
   rest: number
-  /** The file that is in the way, if one is. */
+  /** The file that was found where the path needs a directory, if any. */
   blocked: Node | undefined
 }
 
-/** A directory that is being filled from rows, and what stands in front of the last slash of its children. */
-export interface Siblings {
+/** A directory that is being filled from rows. `path` is its children's keys up to the last slash. */
+export interface ParentDirectory {
   readonly path: string
   readonly directory: Node
 }
 
 /** The nodes that have a TTL, in no order. Those with a `modifiedIndex` below `renewedFrom` were not renewed. */
-export interface Timed {
+export interface TtlNodes {
   readonly nodes: readonly Node[]
   readonly renewedFrom: number
 }
@@ -51,41 +48,41 @@ export interface Timed {
 export class Keyspace {
   readonly #root = makeDirectory(ROOT, 0, 0, 0, new Children())
   readonly #reserved = makeDirectory(RESERVED_ROOT, 0, 0, 0, new Children())
-  readonly #cursor: Cursor = { directory: this.#root, node: undefined, name: '', rest: 0, blocked: undefined }
-  #changed = new Changed()
-  /** Contents of removed directories, from the last to the first to be swept. */
+  readonly #cursor: TreeCursor = { directory: this.#root, node: undefined, name: '', rest: 0, blocked: undefined }
+  #changed = new ChangedNodes()
+  /** A stack of iterators over the contents of removed directories that are not swept yet. */
   readonly #orphaned: Iterator<Node>[] = []
   /** Directories in which a start left files packed (`packer.ts`). */
   readonly #packed: Children<Node>[]
-  readonly #tally: Tally
+  readonly #memory: ByteCounter
   #storeIndex: number
   /** The store index of the first renewal since the last checkpoint. */
   #renewedFrom: number | undefined
 
-  /** When which node falls due. May hold orphans. */
+  /** The nodes that have a TTL, by deadline. May hold orphans. */
   readonly due = new ExpiryHeap()
-  /** Of all nodes but the two roots. Orphans count until they are swept. */
-  readonly proof = new Proof()
+  /** Covers all nodes except the two roots. Orphans count until they are swept. */
+  readonly checksum = new TreeChecksum()
 
-  /** An empty tree at a store index. @param tally Packed files count themselves in it. */
-  constructor(storeIndex = 0, packed: Children<Node>[] = [], tally: Tally = { bytes: 0 }) {
-    this.#tally = tally
+  /** Creates an empty tree at a store index. @param tally The memory counter, which packed files also update. */
+  constructor(storeIndex = 0, packed: Children<Node>[] = [], tally: ByteCounter = { bytes: 0 }) {
+    this.#memory = tally
     this.#packed = packed
     this.#storeIndex = storeIndex
   }
 
-  /** Steps so far: what clients see as `X-Etcd-Index`. */
+  /** The index that clients see as `X-Etcd-Index`. */
   get storeIndex(): number {
     return this.#storeIndex
   }
 
   /** The memory that the nodes take (`footprint.ts`). Orphans count until they are swept. */
   get bytes(): number {
-    return this.#tally.bytes
+    return this.#memory.bytes
   }
 
   /** The node at a canonical path, or the exact error: 100 with the first missing component, 104 with the file met. */
-  get(path: string): Node | Failure {
+  get(path: string): Node | CommandFailure {
     const cursor = this.walk(path)
     return cursor.node ?? this.lookupFailure(cursor, path)
   }
@@ -95,14 +92,14 @@ export class Keyspace {
     return this.walk(path).node
   }
 
-  /** Walks along a canonical path. The answer holds until the next walk. */
-  walk(path: string): Cursor {
+  /** Walks a canonical path. The returned cursor is valid until the next walk. */
+  walk(path: string): TreeCursor {
     const cursor = this.#cursor
     cursor.blocked = undefined
-    const user = path.charCodeAt(0) === 47
-    let directory = user ? this.#root : this.#reserved
-    let start = user ? 1 : 2
-    if (path.length < start || (user && path.length === 1)) {
+    const isUserPath = path.charCodeAt(0) === 47
+    let directory = isUserPath ? this.#root : this.#reserved
+    let start = isUserPath ? 1 : 2
+    if (path.length < start || (isUserPath && path.length === 1)) {
       cursor.directory = directory
       cursor.node = directory
       cursor.name = ''
@@ -127,75 +124,74 @@ export class Keyspace {
   }
 
   /** The error of a walk that found no node. */
-  lookupFailure(cursor: Cursor, path: string): Failure {
+  lookupFailure(cursor: TreeCursor, path: string): CommandFailure {
     if (cursor.blocked !== undefined) return this.fail(ErrorCode.notDirectory, cursor.blocked.key)
     const slash = path.indexOf('/', cursor.rest)
     return this.fail(ErrorCode.keyNotFound, slash === -1 ? path : path.slice(0, slash))
   }
 
   /** An error at the present store index. */
-  fail(code: ErrorCode, cause: string): Failure {
+  fail(code: ErrorCode, cause: string): CommandFailure {
     return failure(code, cause, this.#storeIndex)
   }
 
-  /** Takes the next store index. */
+  /** Increments the store index, and returns it. */
   advance(): number {
     assert(this.#storeIndex < Number.MAX_SAFE_INTEGER, 'the store index is a safe integer')
     this.#storeIndex += 1
     return this.#storeIndex
   }
 
-  /** Takes the store index to a later one, without a change. */
+  /** Raises the store index without changing any node. */
   advanceTo(index: number): void {
     assert(Number.isSafeInteger(index) && index >= this.#storeIndex, 'the store index never goes back')
     this.#storeIndex = index
   }
 
-  /** Takes the store index anywhere. Only for a salvage, which makes a new state of the nodes afterwards. */
+  /** Sets the store index to any value. Only for a salvage, which builds a new state from the nodes afterwards. */
   resumeAt(index: number): void {
     this.#storeIndex = index
   }
 
   /**
-   * Hangs a node where the last walk ended, over the node that is there, if any; makes the directories that are missing
-   * on the way, permanent and with `index`.
+   * Stores a node at the cursor, replacing any existing one. Missing ancestors are created without a TTL, at `index`.
    *
-   * @param isRefresh The node has the value of the one that it replaces.
+   * @param isRefresh The node has the same value as the one that it replaces.
    */
-  put(cursor: Cursor, path: string, node: Node, index: number, isRefresh = false): void {
+  put(cursor: TreeCursor, path: string, node: Node, index: number, isRefresh = false): void {
     assert(cursor.blocked === undefined, 'nothing hangs below a file')
     const old = cursor.node
     if (old === undefined) {
       const directory = this.#makeDirectories(cursor, path, index)
-      directory.children?.hang(cursor.name, node)
+      directory.children?.set(cursor.name, node)
       if (node.deadlineMs !== 0) this.due.add(node)
-      this.#came(node, undefined)
+      this.#onAdded(node, undefined)
     } else {
-      cursor.directory.children?.hang(cursor.name, node)
+      cursor.directory.children?.set(cursor.name, node)
       this.due.replace(old, node)
-      this.#came(node, old, isRefresh)
+      this.#onAdded(node, old, isRefresh)
     }
     cursor.node = node
   }
 
-  /** Replaces the node where the last walk ended by its renewed record. A checkpoint needs no new row for that (`drainTimed`). */
-  renew(cursor: Cursor, node: Node): void {
+  /** Replaces the node at the cursor with its renewed version. A checkpoint needs no new row for that (`drainTtlNodes`). */
+  renew(cursor: TreeCursor, node: Node): void {
     const old = cursor.node as Node
     cursor.directory.children?.replace(cursor.name, old, node)
     cursor.node = node
     this.due.renew(old, node)
-    this.proof.remove(old)
-    this.proof.add(node)
+    this.checksum.remove(old)
+    this.checksum.add(node)
     this.#renewedFrom ??= node.modifiedIndex
   }
 
-  /** Takes away the node where the last walk ended, with all that is in it. */
-  take(cursor: Cursor): Node {
+  /** Removes the node at the cursor, with all its contents. */
+  take(cursor: TreeCursor): Node {
     const node = cursor.node
     assert(node !== undefined && node !== this.#root && node !== this.#reserved, 'what is taken away exists')
-    cursor.directory.children?.unhang(cursor.name)
+    cursor.directory.children?.delete(cursor.name)
     cursor.node = undefined
-    this.#went(node)
+    this.#onRemoved(node)
     this.#changed.set(node.key, undefined)
     if (node.children !== undefined && node.children.size > 0) this.#changed.removeBelow(node)
     return node
@@ -211,8 +207,8 @@ export class Keyspace {
   }
 
   /**
-   * The first node to fall due that is still in the tree. Takes at most `ORPHANS_SKIPPED_MAX` orphans out of its way:
-   * undefined as well when there are more of them before it. They are swept away soon, and then it shows.
+   * The node in the tree that expires first. It skips at most `ORPHANS_SKIPPED_MAX` orphans, and returns undefined if more precede that
+   * node. They are swept soon, and then a later call finds it.
    */
   nextDue(untilMs?: number): Node | undefined {
     for (let skipped = 0; skipped < ORPHANS_SKIPPED_MAX; skipped += 1) {
@@ -224,8 +220,8 @@ export class Keyspace {
   }
 
   /**
-   * The first node that is due at `clockMs` and still in the tree. Takes every orphan out of its way that is due as well,
-   * however many: how far sweeping has come differs between members, and what expires must not.
+   * The first node in the tree that has expired at `clockMs`. It skips any number of expired orphans, because sweeping progress differs
+   * between members and must not affect which keys expire.
    */
   dueAt(clockMs: number): Node | undefined {
     for (;;) {
@@ -237,35 +233,35 @@ export class Keyspace {
   }
 
   /**
-   * Hangs a node that was read from a row. Its parent is there already: rows come parents first. False: it is not.
+   * Inserts a node that was read from a row. Rows come parents first, so a node without a parent is an orphan.
    *
-   * @param siblings what the call before returned: rows of one directory mostly follow each other, and then need no walk.
-   * @returns where the node hangs, or undefined when it is an orphan.
+   * @param siblings The result of the previous call. Rows of one directory are mostly consecutive, and then need no walk.
+   * @returns The node's parent directory, or undefined if it is an orphan.
    */
-  restore(node: Node, siblings: Siblings | undefined): Siblings | undefined {
+  restore(node: Node, siblings: ParentDirectory | undefined): ParentDirectory | undefined {
     const { key } = node
     let slash = key.length - 1
     // `lastIndexOf` leaves compiled code, which costs more than this loop.
     while (slash > 0 && key.charCodeAt(slash) !== 47) slash -= 1
-    const known = siblings !== undefined && siblings.path.length === slash && key.startsWith(siblings.path)
-    const found = known ? siblings : this.#siblingsOf(key, slash)
+    const isSameParent = siblings !== undefined && siblings.path.length === slash && key.startsWith(siblings.path)
+    const found = isSameParent ? siblings : this.#parentOf(key, slash)
     if (found === undefined || node.createdIndex < found.directory.createdIndex) return undefined
     const children = found.directory.children as Children<Node>
     const name = key.slice(slash + 1)
     if (children.has(name)) return undefined
-    children.hang(name, node)
-    this.#tally.bytes += nodeBytes(node)
-    this.proof.add(node)
+    children.set(name, node)
+    this.#memory.bytes += nodeBytes(node)
+    this.checksum.add(node)
     if (node.deadlineMs !== 0) this.due.add(node)
     return found
   }
 
-  #siblingsOf(key: string, slash: number): Siblings | undefined {
+  #parentOf(key: string, slash: number): ParentDirectory | undefined {
     const { blocked, rest, directory } = this.walk(key)
     return blocked === undefined && rest === slash + 1 ? { path: key.slice(0, slash), directory } : undefined
   }
 
-  /** Makes nodes of up to `countMax` files that a start left packed. @returns whether some may be left. */
+  /** Decodes up to `countMax` files that were left packed at startup. @returns Whether some may be left. */
   unpack(countMax: number): boolean {
     let left = countMax
     for (let last = this.#packed.at(-1); last !== undefined && left > 0; last = this.#packed.at(-1)) {
@@ -275,21 +271,21 @@ export class Keyspace {
     return this.#packed.length > 0
   }
 
-  /** Hands over what changed since the last call. It stays as it is, however the tree moves on. */
-  drainChanged(): Iterable<Change> {
+  /** Returns the changes since the last call. Later writes do not affect the result. */
+  drainChanged(): Iterable<NodeChange> {
     const changed = this.#changed
-    this.#changed = new Changed()
+    this.#changed = new ChangedNodes()
     return changed.values()
   }
 
-  /** Hands over all nodes that have a TTL, if any was renewed since the last call. No orphans may wait. */
-  drainTimed(): Timed | undefined {
+  /** Returns all nodes that have a TTL, if any was renewed since the last call. All orphans must be swept first. */
+  drainTtlNodes(): TtlNodes | undefined {
     const renewedFrom = this.#renewedFrom
     this.#renewedFrom = undefined
     return renewedFrom === undefined ? undefined : { nodes: this.due.all(), renewedFrom }
   }
 
-  /** About how much memory came and went since then. */
+  /** The approximate memory of the nodes added and removed since the last `drainChanged`. */
   get changedBytes(): number {
     return this.#changed.bytes
   }
@@ -299,7 +295,7 @@ export class Keyspace {
     return this.#changed.rowBytes
   }
 
-  /** Of the nodes that were removed since then. */
+  /** The approximate memory of the nodes removed since the last `drainChanged`. */
   get removedBytes(): number {
     return this.#changed.removedBytes
   }
@@ -309,7 +305,7 @@ export class Keyspace {
     return this.#orphaned.length > 0
   }
 
-  /** Takes at most `countMax` orphans out of the heap, the tally and the proof. */
+  /** Removes at most `countMax` orphans from the expiry heap, the memory count and the checksum. */
   sweep(countMax: number): void {
     for (let count = 0; count < countMax; ) {
       const top = this.#orphaned.at(-1)
@@ -320,44 +316,44 @@ export class Keyspace {
         continue
       }
       count += 1
-      this.#went(next.value)
+      this.#onRemoved(next.value)
     }
   }
 
-  #came(node: Node, old: Node | undefined, isRefresh = false): void {
+  #onAdded(node: Node, old: Node | undefined, isRefresh = false): void {
     const bytes = nodeBytes(node)
     const oldBytes = old === undefined ? 0 : nodeBytes(old)
-    this.#tally.bytes += bytes - oldBytes
-    if (old !== undefined) this.proof.remove(old)
-    this.proof.add(node)
+    this.#memory.bytes += bytes - oldBytes
+    if (old !== undefined) this.checksum.remove(old)
+    this.checksum.add(node)
     const hadChanged = this.#changed.set(node.key, node)
-    // Its value is counted already. Counted again, a long one would make every other refresh write a checkpoint.
+    // The value is already counted. Counting a long value again would make every other refresh trigger a checkpoint.
     if (isRefresh && hadChanged) return
     this.#changed.bytes += Math.max(bytes, oldBytes)
-    // A directory is replaced whenever a child comes or goes, and its row is little more than its path.
+    // A directory is replaced whenever a child is added or removed, and its row is little more than its path.
     this.#changed.rowBytes += node.dir ? node.key.length : bytes
   }
 
-  #went(node: Node): void {
+  #onRemoved(node: Node): void {
     const bytes = nodeBytes(node)
-    this.#tally.bytes -= bytes
+    this.#memory.bytes -= bytes
     this.#changed.bytes += bytes
     this.#changed.rowBytes += node.key.length
     this.#changed.removedBytes += bytes
-    this.proof.remove(node)
+    this.checksum.remove(node)
     this.due.remove(node)
     if (node.children !== undefined && node.children.size > 0) this.#orphaned.push(node.children.values())
   }
 
-  #makeDirectories(cursor: Cursor, path: string, index: number): Node {
+  #makeDirectories(cursor: TreeCursor, path: string, index: number): Node {
     let directory = cursor.directory
     let start = cursor.rest
     for (;;) {
       const slash = path.indexOf('/', start)
       if (slash === -1) break
       const made = makeDirectory(ownString(path.slice(0, slash)), index, 0, 0, new Children())
-      directory.children?.hang(path.slice(start, slash), made)
-      this.#came(made, undefined)
+      directory.children?.set(path.slice(start, slash), made)
+      this.#onAdded(made, undefined)
       directory = made
       start = slash + 1
     }

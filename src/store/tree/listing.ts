@@ -1,42 +1,41 @@
 /**
- * What a GET shows of a directory.
+ * Builds and sorts the listing that a GET of a directory returns.
  *
- * Owns: the hidden rule, one level or all, order by UTF-8 bytes; taking references in one step, so that HTTP may render
- * in slices while the tree moves on. Leaves to others: JSON (HTTP), the lookup and its errors (keyspace).
+ * Node references are captured in one step, so that the HTTP layer can render them in slices while the tree changes.
  */
 import assert from 'node:assert'
 import { isHiddenName } from './children.ts'
 import type { Node } from './node.ts'
 
-/** The children of one directory at one moment, those that a GET shows unless all were asked for. */
-export interface Listing {
+/** The children of one directory at one moment. Hidden children are included only on request. */
+export interface DirectoryListing {
   /** In the order in which they are shown. */
   nodes: readonly Node[]
   /** Recursive only: the contents of the child directories among `nodes`, also of empty ones. */
-  readonly below: ReadonlyMap<Node, Listing> | undefined
+  readonly below: ReadonlyMap<Node, DirectoryListing> | undefined
 }
 
 export interface ListingOptions {
   /** The whole subtree rather than the children. */
   readonly recursive: boolean
-  /** Also what is hidden. */
+  /** Includes hidden keys. */
   readonly hidden?: boolean
 }
 
-const NO_BELOW: ReadonlyMap<Node, Listing> = new Map()
+const NO_BELOW: ReadonlyMap<Node, DirectoryListing> = new Map()
 
 /**
- * Takes what a GET of `directory` shows, in one step and without copying nodes. In no particular order; see
- * `sortListing`. A hidden directory that is asked for itself shows its children.
+ * Captures the listing of `directory`, in one step and without copying nodes. It is unordered; see `sortListing`. A hidden directory that
+ * is requested directly lists its children.
  */
-export function takeListing(directory: Node, options: ListingOptions): Listing {
+export function takeListing(directory: Node, options: ListingOptions): DirectoryListing {
   const { recursive, hidden = false } = options
   const top = takeLevel(directory, recursive, hidden)
   const pending = recursive ? [{ directory, listing: top }] : []
   for (let level = pending.pop(); level !== undefined; level = pending.pop()) {
     const { children } = level.directory
     if (children?.directories === undefined) continue
-    const below = level.listing.below as Map<Node, Listing>
+    const below = level.listing.below as Map<Node, DirectoryListing>
     for (const name of children.directories) {
       if (!hidden && isHiddenName(name)) continue
       const child = children.get(name) as Node
@@ -48,7 +47,7 @@ export function takeListing(directory: Node, options: ListingOptions): Listing {
   return top
 }
 
-function takeLevel(directory: Node, recursive: boolean, hidden: boolean): Listing {
+function takeLevel(directory: Node, recursive: boolean, hidden: boolean): DirectoryListing {
   const { children } = directory
   assert(children !== undefined, 'only a directory is listed')
   const below = recursive ? (children.directories === undefined ? NO_BELOW : new Map()) : undefined
@@ -56,21 +55,21 @@ function takeLevel(directory: Node, recursive: boolean, hidden: boolean): Listin
 }
 
 /** Runs of this length are sorted at once; longer lists are merged from them, with a pause after as many steps. */
-const RUN = 2048
+const SORT_RUN_LENGTH = 2048
 
 /**
- * Sorts every level by full key in byte order of UTF-8. A generator, because a million keys take a second: each `next`
- * does a bounded piece of work (a millisecond or so). A small listing is done by the first.
+ * Sorts every level by full key, in UTF-8 byte order. It is a generator because a million keys take a second. Each `next` does about a
+ * millisecond of work, so a small listing needs only one.
  */
-export function* sortListing(listing: Listing): Generator<void, void, void> {
+export function* sortListing(listing: DirectoryListing): Generator<void, void, void> {
   const pending = [listing]
   let steps = 0
   for (let level = pending.pop(); level !== undefined; level = pending.pop()) {
-    if (level.nodes.length <= RUN) level.nodes = [...level.nodes].sort(compareNodes)
+    if (level.nodes.length <= SORT_RUN_LENGTH) level.nodes = [...level.nodes].sort(compareNodes)
     else level.nodes = yield* mergeSort(level.nodes)
     steps += level.nodes.length + 1
     if (level.below !== undefined) for (const below of level.below.values()) pending.push(below)
-    if (steps < RUN) continue
+    if (steps < SORT_RUN_LENGTH) continue
     steps = 0
     yield
   }
@@ -78,12 +77,12 @@ export function* sortListing(listing: Listing): Generator<void, void, void> {
 
 function* mergeSort(nodes: readonly Node[]): Generator<void, Node[], void> {
   let from: Node[] = []
-  for (let start = 0; start < nodes.length; start += RUN) {
-    for (const node of nodes.slice(start, start + RUN).sort(compareNodes)) from.push(node)
+  for (let start = 0; start < nodes.length; start += SORT_RUN_LENGTH) {
+    for (const node of nodes.slice(start, start + SORT_RUN_LENGTH).sort(compareNodes)) from.push(node)
     yield
   }
   let into = new Array<Node>(nodes.length)
-  for (let width = RUN; width < nodes.length; width *= 2) {
+  for (let width = SORT_RUN_LENGTH; width < nodes.length; width *= 2) {
     let steps = 0
     for (let start = 0; start < nodes.length; start += width * 2) {
       const middle = Math.min(start + width, nodes.length)
@@ -94,7 +93,7 @@ function* mergeSort(nodes: readonly Node[]): Generator<void, Node[], void> {
         const takeLeft = right >= end || (left < middle && compareNodes(from[left] as Node, from[right] as Node) <= 0)
         into[at] = (takeLeft ? from[left++] : from[right++]) as Node
         steps += 1
-        if (steps % (RUN * 4) === 0) yield
+        if (steps % (SORT_RUN_LENGTH * 4) === 0) yield
       }
     }
     const sorted = into

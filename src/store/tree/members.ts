@@ -1,11 +1,8 @@
 /**
- * The replicated member list, as a typed view of the reserved subtree.
+ * The replicated member list, as a typed view of the reserved subtree, and the commands that change it.
  *
- * Owns: `0/members/<id>` (JSON of name, peerURLs, clientURLs) and `0/removed/<id>` (JSON of the last peerURLs); what the member
- * commands do to them.
- * Leaves to others: whether a change is wise (the replica), who is a voter (raft).
- *
- * Each command that changes something takes one store index, as cluster bookkeeping does in etcd, and makes no event.
+ * `0/members/<id>` holds JSON of name, peerURLs and clientURLs, and `0/removed/<id>` JSON of the last peerURLs. The replica validates
+ * changes, and Raft tracks which members vote. As in etcd, each effective command takes one store index, and makes no event.
  */
 import type { MemberJson } from '../../api.ts'
 import type { PutMemberCommand, RemoveMemberCommand } from '../commands/command.ts'
@@ -15,24 +12,24 @@ import { makeFile, type Node } from './node.ts'
 const MEMBERS = '0/members'
 const REMOVED = '0/removed'
 
-/** What stands in a member's node. */
-type Attributes = Omit<MemberJson, 'id'>
+/** The value of a member's node. */
+type MemberAttributes = Omit<MemberJson, 'id'>
 
 /** Reads members out of the tree. */
-export class MemberList {
+export class StoredMemberList {
   readonly #tree: () => Keyspace
-  #shown: readonly MemberJson[] | undefined
+  #cachedList: readonly MemberJson[] | undefined
   #version = 0
 
-  /** @param tree The tree that counts now; it is another one after a snapshot was installed. */
+  /** @param tree Returns the current tree, which is replaced when a snapshot is installed. */
   constructor(tree: () => Keyspace) {
     this.#tree = tree
   }
 
   /** All members, by unsigned numeric order of their ids. The same array until something changes. */
   list(): readonly MemberJson[] {
-    this.#shown ??= [...(this.#tree().find(MEMBERS)?.children?.values() ?? [])].map(readMember).sort(compareIds)
-    return this.#shown
+    this.#cachedList ??= [...(this.#tree().find(MEMBERS)?.children?.values() ?? [])].map(readMember).sort(compareIds)
+    return this.#cachedList
   }
 
   /** One member, or undefined when it is not in the cluster. */
@@ -57,7 +54,7 @@ export class MemberList {
     return this.#tree().find(`${REMOVED}/${id}`) !== undefined
   }
 
-  /** Where a removed member was last to be reached; empty for others. */
+  /** The last peer URLs of a removed member. Empty for any other id. */
   removedUrls(id: string): readonly string[] {
     const value = this.#tree().find(`${REMOVED}/${id}`)?.value
     return value === undefined || value === '' ? [] : (JSON.parse(value) as readonly string[])
@@ -68,26 +65,26 @@ export class MemberList {
     return this.list().find(({ id, peerURLs }) => id !== except && peerURLs.some((url) => peerUrls.includes(url)))
   }
 
-  /** Another number whenever the list may have changed. */
+  /** Changes whenever the list may have changed. */
   get version(): number {
     return this.#version
   }
 
-  /** Says that the subtree changed. Called by the state machine. */
+  /** Invalidates the cached list. The state machine calls this when the subtree changes. */
   refresh(): void {
-    this.#shown = undefined
+    this.#cachedList = undefined
     this.#version++
   }
 }
 
-/** Notes a member's attributes; what is undefined stays. Nothing happens for an id that was removed. Returns what now stands for it. */
+/** Stores a member's attributes, keeping those that are undefined. Does nothing for a removed id. Returns the id's current node. */
 export function putMember(tree: Keyspace, command: PutMemberCommand): Node {
   const removed = tree.find(`${REMOVED}/${command.id}`)
   if (removed !== undefined) return removed
   const path = `${MEMBERS}/${command.id}`
   const present = tree.find(path)
   const before = present === undefined ? undefined : readMember(present)
-  const attributes: Attributes = {
+  const attributes: MemberAttributes = {
     name: command.name ?? before?.name ?? '',
     peerURLs: command.peerUrls ?? before?.peerURLs ?? [],
     clientURLs: command.clientUrls ?? before?.clientURLs ?? [],
@@ -95,7 +92,7 @@ export function putMember(tree: Keyspace, command: PutMemberCommand): Node {
   return write(tree, path, JSON.stringify(attributes), tree.advance())
 }
 
-/** Removes a member for good. Its id is remembered also when it was not in the list. Returns what now stands for it. */
+/** Removes a member permanently. Its id is recorded even if it was not in the list. Returns the node that records the removal. */
 export function removeMember(tree: Keyspace, command: RemoveMemberCommand): Node {
   const removed = tree.find(`${REMOVED}/${command.id}`)
   if (removed !== undefined) return removed
@@ -114,7 +111,7 @@ function write(tree: Keyspace, path: string, value: string, index: number): Node
 }
 
 function readMember(node: Node): MemberJson {
-  const attributes = JSON.parse(node.value ?? '{}') as Attributes
+  const attributes = JSON.parse(node.value ?? '{}') as MemberAttributes
   return {
     id: node.key.slice(MEMBERS.length + 1),
     name: attributes.name,

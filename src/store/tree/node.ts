@@ -1,16 +1,12 @@
 /**
- * A key or directory of the tree, and how clients see one.
- *
- * Owns: the record, its view in events and answers, the arithmetic of remaining ttl. Leaves to others: where nodes
- * hang (keyspace), when they fall due (expiry), their bytes (rows).
+ * The node type, which is a key or a directory, and the view of a node that clients get in responses and events.
  */
 import { Buffer } from 'node:buffer'
 import type { Children } from './children.ts'
 
 /**
- * One key or directory. A record is never changed once it is in the tree: a write replaces it, so whoever holds a
- * reference holds what was true then. Two fields are exceptions, and readers leave them alone: the contents of
- * `children`, and `dueSlot`.
+ * One key or directory. A node is immutable once it is in the tree. A write replaces it, so a reference keeps showing the old version. The
+ * exceptions are the contents of `children` and `dueSlot`, which readers must not modify.
  */
 export interface Node {
   /** Full canonical path. */
@@ -20,17 +16,20 @@ export interface Node {
   /** The length of `value` in UTF-8; 0 for a directory. Measuring reads the whole value, so it is done once, when the value arrives. */
   readonly valueBytes: number
   readonly dir: boolean
-  /** Store index at which the present node came to be; 0 for the two roots. */
+  /** The store index at which the node was created; 0 for the two roots. */
   readonly createdIndex: number
-  /** Store index of the last change. For a directory that is a new TTL or the removal of a child, and clients never see it (`shownIndex`). */
+  /**
+   * The store index of the last change. For a directory that is a new TTL or the removal of a child, which clients never see
+   * (`visibleModifiedIndex`).
+   */
   readonly modifiedIndex: number
-  /** Replicated clock, in milliseconds, at which the node falls due. 0: never. */
+  /** When the node expires, on the replicated clock. 0 means never. */
   readonly deadlineMs: number
   /** Wall time shown as `expiration`, milliseconds since 1970. Means nothing when `deadlineMs` is 0. */
   readonly expirationMs: number
   /** By name. Undefined for a file, and for nothing else. Shared by all records of one directory. */
   readonly children: Children<Node> | undefined
-  /** Position in the expiry heap or in one of its cohorts. The heap owns this field; -1: not there. */
+  /** The position in the expiry heap or in one of its buckets, or -1. Only the heap may change it. */
   dueSlot: number
 }
 
@@ -48,7 +47,7 @@ export interface NodeView {
   readonly createdIndex: number
 }
 
-/** Builds a record. `deadlineMs` 0 makes it permanent. For a value that is stored already there is `renewed`. */
+/** Builds a file node. A `deadlineMs` of 0 makes it permanent. For a value that is already stored, use `withRenewedTtl`. */
 export function makeFile(
   key: string,
   value: string,
@@ -95,8 +94,8 @@ export function makeDirectory(
   }
 }
 
-/** The record that replaces `old` when only its TTL begins anew. */
-export function renewed(
+/** Builds the node that replaces `old` when only its TTL is restarted. */
+export function withRenewedTtl(
   old: Node,
   index: number,
   deadlineMs: number,
@@ -118,7 +117,7 @@ export function ttlSeconds(deadlineMs: number, clockMs: number): number {
 }
 
 /** The `modifiedIndex` that clients see. A directory keeps that of its creation. */
-export function shownIndex(node: Node): number {
+export function visibleModifiedIndex(node: Node): number {
   return node.dir ? node.createdIndex : node.modifiedIndex
 }
 
@@ -130,12 +129,12 @@ export function viewNode(node: Node, clockMs: number): NodeView {
     dir: node.dir,
     expirationMs: node.deadlineMs === 0 ? undefined : node.expirationMs,
     ttlSeconds: ttlSeconds(node.deadlineMs, clockMs),
-    modifiedIndex: shownIndex(node),
+    modifiedIndex: visibleModifiedIndex(node),
     createdIndex: node.createdIndex,
   }
 }
 
-/** The `node` of an event that took `node` away at `index`: no value and no expiration. */
+/** The `node` field of an event that removed `node` at `index`. It has no value and no expiration. */
 export function viewRemoved(node: Node, index: number): NodeView {
   return {
     key: node.key,

@@ -1,49 +1,49 @@
 /**
- * Files of one directory that a start has checked, but left as the bytes of their rows.
+ * The files of one directory whose rows were verified at startup, but not decoded yet.
  *
- * Owns: those bytes, finding a file by its name, and handing each out once. Making nodes is the largest part of a start, and most are not
- * asked for in its first second. Leaves to others: which rows wait (`rebuild.ts`), where their nodes hang (`children.ts`).
+ * Creating nodes is the largest part of startup, and most are not accessed in the first second. `packer.ts` decides which rows stay packed,
+ * and `children.ts` decodes them on demand.
  */
 
 import type { RowBlock } from '../saving/row-block.ts'
 import { decodeNode } from '../saving/rows.ts'
-import { FILE_BYTES, nodeBytes, type Tally } from './footprint.ts'
+import { type ByteCounter, FILE_BYTES, nodeBytes } from './footprint.ts'
 import type { Node } from './node.ts'
 
-/** The bytes of all such files of one tree. They are freed when the last of its directories lets go. */
-export class Packing {
+/** The bytes of all packed files of one tree. They are freed once no directory refers to them. */
+export class PackedBuffer {
   readonly bytes: Buffer
-  /** Of the tree. A file counts by the length of its row until it is a node. */
-  readonly tally: Tally
+  /** The tree's memory counter. A packed file counts by the length of its row. */
+  readonly tally: ByteCounter
   end = 0
 
   /** The system provides only the pages that get used. */
-  constructor(bytesMax: number, tally: Tally) {
+  constructor(bytesMax: number, tally: ByteCounter) {
     this.tally = tally
     this.bytes = Buffer.allocUnsafeSlow(bytesMax)
   }
 }
 
-/** Numbers kept for each file: where its name begins, where its row's value does, and where that ends. */
+/** Offsets per file: the start of its name, the start of its row's value, and the end of that value. */
 const FIELDS = 3
-/** In place of the end, once the file was handed out. */
+/** Replaces the end offset once the file was decoded. */
 const TAKEN = -1
 
 export class PackedFiles {
-  readonly #packing: Packing
-  /** What stands in front of the names in their keys. */
+  readonly #buffer: PackedBuffer
+  /** The key prefix that precedes each name. */
   readonly #prefix: string
-  readonly #places: number[] = []
-  /** No file in front of this one is left. */
+  readonly #offsets: number[] = []
+  /** All files before this position are decoded. */
   #next = 0
   #size = 0
 
-  constructor(packing: Packing, prefix: string) {
-    this.#packing = packing
+  constructor(buffer: PackedBuffer, prefix: string) {
+    this.#buffer = buffer
     this.#prefix = prefix
   }
 
-  /** How many are left. */
+  /** The number of files that are still packed. */
   get size(): number {
     return this.#size
   }
@@ -59,29 +59,29 @@ export class PackedFiles {
     to: number,
     prefixBytes: number,
   ): number {
-    const packing = this.#packing
-    const { bytes } = packing
+    const buffer = this.#buffer
+    const { bytes } = buffer
     for (let at = from; at < to; at += 1) {
       const nameFrom = (keyFrom[at] as number) + prefixBytes
       const nameBytes = (keyTo[at] as number) - nameFrom
-      const nameAt = packing.end
+      const nameAt = buffer.end
       const valueAt = nameAt + nameBytes
       const end = valueAt + (valueTo[at] as number) - (valueFrom[at] as number)
       if (end > bytes.length) return at
       for (let byte = 0; byte < nameBytes; byte += 1) bytes[nameAt + byte] = keys[nameFrom + byte] as number
       values.copy(bytes, valueAt, valueFrom[at], valueTo[at])
-      this.#places.push(nameAt, valueAt, end)
-      packing.end = end
-      packing.tally.bytes += this.#packedBytes(nameAt, end)
+      this.#offsets.push(nameAt, valueAt, end)
+      buffer.end = end
+      buffer.tally.bytes += this.#packedBytes(nameAt, end)
       this.#size += 1
     }
     return to
   }
 
-  /** Hands out the file of that name, if it is left. */
+  /** Decodes and returns the file with that name, if it is still packed. */
   take(name: string): Node | undefined {
     let low = this.#next
-    let high = this.#places.length / FIELDS
+    let high = this.#offsets.length / FIELDS
     while (low < high) {
       const middle = (low + high) >>> 1
       const order = this.#compare(middle, name)
@@ -92,7 +92,7 @@ export class PackedFiles {
     return undefined
   }
 
-  /** Hands out the first that is left. */
+  /** Decodes and returns the first file that is still packed. */
   takeNext(): Node | undefined {
     let node: Node | undefined
     while (node === undefined && this.#size > 0) node = this.#takeAt(this.#next++)
@@ -101,16 +101,16 @@ export class PackedFiles {
 
   #takeAt(position: number): Node | undefined {
     const at = position * FIELDS
-    const valueAt = this.#places[at + 1] as number
-    const end = this.#places[at + 2] as number
+    const valueAt = this.#offsets[at + 1] as number
+    const end = this.#offsets[at + 2] as number
     if (end === TAKEN) return undefined
-    this.#places[at + 2] = TAKEN
+    this.#offsets[at + 2] = TAKEN
     this.#size -= 1
-    const { bytes, tally } = this.#packing
+    const { bytes, tally } = this.#buffer
     // Unlike `+`, `join` makes one flat string, and the key is kept for long.
-    const key = [this.#prefix, bytes.toString('latin1', this.#places[at], valueAt)].join('')
+    const key = [this.#prefix, bytes.toString('latin1', this.#offsets[at], valueAt)].join('')
     const node = decodeNode(key, bytes, valueAt, end)
-    tally.bytes += nodeBytes(node) - this.#packedBytes(this.#places[at] as number, end)
+    tally.bytes += nodeBytes(node) - this.#packedBytes(this.#offsets[at] as number, end)
     return node
   }
 
@@ -119,9 +119,9 @@ export class PackedFiles {
   }
 
   #compare(position: number, name: string): number {
-    const { bytes } = this.#packing
-    const from = this.#places[position * FIELDS] as number
-    const length = (this.#places[position * FIELDS + 1] as number) - from
+    const { bytes } = this.#buffer
+    const from = this.#offsets[position * FIELDS] as number
+    const length = (this.#offsets[position * FIELDS + 1] as number) - from
     for (let at = 0; at < length && at < name.length; at += 1) {
       const difference = (bytes[from + at] as number) - name.charCodeAt(at)
       if (difference !== 0) return difference

@@ -1,8 +1,7 @@
 /**
- * Key paths: cleaning, walking upwards, prefix and hidden tests.
+ * Functions on key paths: normalizing, parents and children, and tests for descendants and hidden keys.
  *
- * Owns: what a canonical path is (`/`, `/a/b`, and `0/…` for the reserved subtree). Leaves to others: percent-decoding
- * and redirects (HTTP), the nodes that paths lead to (keyspace).
+ * A canonical path is `/`, `/a/b`, or `0/…` for the reserved subtree. The HTTP layer handles percent-decoding and redirects.
  */
 
 /** The root of the keys that clients see. */
@@ -64,10 +63,10 @@ export function isHiddenBelow(watchPath: string, key: string): boolean {
 }
 
 /**
- * The same text in a string of its own.
+ * Copies a string, so that it shares no memory with its source.
  *
- * V8 keeps a slice of 13 or more characters as a window on the whole string it was cut from, so a short name that is
- * kept in the tree could keep a large request alive.
+ * V8 stores a slice of 13 or more characters as a reference to the whole source string, so a short name in the tree could keep a large
+ * request alive.
  */
 export function ownString(text: string): string {
   return text.length < 13 ? text : Buffer.from(text, 'utf8').toString('utf8')

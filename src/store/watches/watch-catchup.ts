@@ -1,61 +1,61 @@
 /**
- * A watcher that looks back catches up with the present: from disk, then from memory, then it joins the live ones.
+ * Replays past events to a watcher, first from disk and then from memory, until it can join the live watchers.
  *
- * Owns: the cursor's way through the history, in pieces that the sink paces and that share the passes of the loop; how
- * many watchers read the disk at once. Leaves to others: live delivery and registration (watch.ts), reading events
- * (the `HistoryReader`), how much fits into a pass (passes.ts).
- *
- * Joining is one synchronous step with finding nothing more in memory, so no event falls between. Nothing is buffered:
- * a watcher that is slow keeps its cursor, and ends with 'cleared' when the window passes it.
+ * Events are delivered in batches, at the pace of the watcher's sink and within a budget per event loop pass. Joining happens in the same
+ * synchronous step as reaching the end of the history, so no event is missed. Nothing is buffered: a slow watcher keeps its cursor, and
+ * ends with 'cleared' if its next event leaves the window.
  */
 import assert from 'node:assert'
 import { StoreError } from '../errors.ts'
-import { type Event, eventBytes, matchesPast } from '../events/event.ts'
+import { type Event, eventBytes, matchesPastEvent } from '../events/event.ts'
 import type { HistoryReader, LostEvents } from '../ports.ts'
-import { Passes } from './passes.ts'
+import { TimeSlicedQueue } from './time-sliced-queue.ts'
 import type { LiveWatcher, WatchEnd, WatchRequest, WatchSource } from './watcher.ts'
 
-/** Events that a sink gets between two questions whether it is ready. */
-const PIECE_EVENTS_MAX = 64
+/** Events that a sink gets between two calls of `ready`. */
+const BATCH_EVENTS_MAX = 64
 
-/** Events looked at in one piece. */
-const PIECE_SCAN_MAX = 2048
+/** Events scanned in one batch. */
+const BATCH_SCAN_MAX = 2048
 
-/** What looking at an event costs, and what delivering one costs besides a unit for each of its bytes. Nanoseconds. */
+/** The cost of scanning an event, and of delivering one, in nanoseconds. Delivery also costs one per byte. */
 const SCAN_COST = 20
 const DELIVERY_COST = 2_000
 
 /** Watchers that read the disk at the same time; the others wait for a slot. */
 const READERS_MAX = 8
 
-/** What catching up needs from the hub. */
+/** The operations of the hub that catching up needs. */
 export interface CatchUpHub {
   join(watcher: LiveWatcher): void
-  /** False: the sink did not take the event, which the watcher still wants. */
+  /** Returns false if the sink did not accept the event, so that it has to be delivered again. */
   deliver(watcher: LiveWatcher, event: Event): boolean
   end(watcher: LiveWatcher, reason: WatchEnd): void
 }
 
-/** Events in order, by position; undefined behind the last. The history in memory is one, an array another. */
-interface Events {
+/** Ordered events by position, with undefined past the end. Both the in-memory history and an array fit this. */
+interface EventSequence {
   at(position: number): Event | undefined
 }
 
-/** Whether a watcher that looks back gets the event. */
-export function isWanted({ path, morePaths, recursive }: WatchRequest, event: Event): boolean {
-  return matchesPast(path, recursive, event) || morePaths?.some((more) => matchesPast(more, recursive, event)) === true
+/** Whether a past event matches the watch request. */
+export function matchesRequest({ path, morePaths, recursive }: WatchRequest, event: Event): boolean {
+  return (
+    matchesPastEvent(path, recursive, event) ||
+    morePaths?.some((more) => matchesPastEvent(more, recursive, event)) === true
+  )
 }
 
-/** All watchers of a hub that are still in the past. */
-export class CatchUp {
+/** Runs the catch-up of all watchers of one hub. */
+export class WatchCatchUp {
   readonly #source: WatchSource
   readonly #reader: HistoryReader | undefined
   readonly #hub: CatchUpHub
-  readonly #passes: Passes
+  readonly #queue: TimeSlicedQueue
   /** Waiting for a slot; bounded by the number of watchers. */
   readonly #waiting: (() => void)[] = []
   #reading = 0
-  /** What the piece under way has cost so far. */
+  /** The cost of the current batch so far. */
   #cost = 0
 
   /** @param nextPass See `StoreOptions`. */
@@ -63,24 +63,24 @@ export class CatchUp {
     source: WatchSource,
     reader: HistoryReader | undefined,
     hub: CatchUpHub,
-    nextPass: ((act: () => void) => void) | undefined,
+    nextPass: ((callback: () => void) => void) | undefined,
   ) {
     this.#source = source
     this.#reader = reader
     this.#hub = hub
-    this.#passes = new Passes(nextPass ?? setImmediate)
+    this.#queue = new TimeSlicedQueue(nextPass ?? setImmediate)
   }
 
-  /** The newest store index that cannot be looked back to. */
+  /** The newest store index whose event is no longer available. */
   clearedTo(): number {
     const { history } = this.#source
     return this.#reader === undefined ? history.memoryFrom - 1 : history.clearedTo
   }
 
-  /** Sets a watcher on its way from `watcher.nextIndex`. Delivers nothing before it returned. */
+  /** Starts catching up from `watcher.nextIndex`. Nothing is delivered before this returns. */
   start(watcher: LiveWatcher): void {
     void this.#run(watcher).catch((error: unknown) => {
-      // Only the disk is forgiven: anything else is a bug, and as an unhandled rejection it ends the process.
+      // Only disk errors are handled. Anything else is a bug, and ends the process as an unhandled rejection.
       if (!(error instanceof StoreError)) throw error
       this.#hub.end(watcher, 'failed')
     })
@@ -89,25 +89,25 @@ export class CatchUp {
   async #run(watcher: LiveWatcher): Promise<void> {
     for (;;) {
       await watcher.request.ready?.()
-      if (this.#isOver(watcher)) return
+      if (this.#checkEnded(watcher)) return
       if (watcher.nextIndex < this.#source.history.memoryFrom) await this.#deliverFromDisk(watcher)
-      else if (await this.#inPass(() => this.#deliverFromMemory(watcher))) return
+      else if (await this.#schedule(() => this.#deliverFromMemory(watcher))) return
     }
   }
 
-  /** Whether the watcher has ended, which it does here when the window has passed it. */
-  #isOver(watcher: LiveWatcher): boolean {
+  /** Ends the watcher if its next event has left the window. Returns whether it has ended. */
+  #checkEnded(watcher: LiveWatcher): boolean {
     if (!watcher.ended && watcher.nextIndex <= this.clearedTo()) this.#hub.end(watcher, 'cleared')
     return watcher.ended
   }
 
-  /** One piece from memory. True when the watcher is done here: it joined, or ended. */
+  /** Delivers one batch from memory. Returns true if the watcher has joined the live watchers, or has ended. */
   #deliverFromMemory(watcher: LiveWatcher): boolean {
     const { history, storeIndex } = this.#source
-    if (this.#isOver(watcher)) return true
-    // The window in memory moved on since the piece was asked for.
+    if (this.#checkEnded(watcher)) return true
+    // The next event was evicted from memory after this batch was scheduled.
     if (watcher.nextIndex < history.memoryFrom) return false
-    const position = this.#offerPiece(watcher, history, history.positionOf(watcher.nextIndex))
+    const position = this.#deliverBatch(watcher, history, history.positionOf(watcher.nextIndex))
     if (watcher.ended) return true
     if (history.at(position) !== undefined) return false
     watcher.nextIndex = Math.max(watcher.nextIndex, storeIndex + 1)
@@ -115,42 +115,42 @@ export class CatchUp {
     return true
   }
 
-  /** What one read of the disk brings. */
+  /** Delivers the events of one disk read. */
   async #deliverFromDisk(watcher: LiveWatcher): Promise<void> {
     const { history } = this.#source
     const events = await this.#read(watcher.nextIndex)
     if ('lostTo' in events) return history.clear(events.lostTo)
-    // Events may have gone while they were read: with the window, or with the state that they were of.
-    if (this.#isOver(watcher) || history !== this.#source.history) return
+    // During the read, the events may have left the window, or a snapshot may have replaced the history.
+    if (this.#checkEnded(watcher) || history !== this.#source.history) return
     const { memoryFrom } = history
     assert(events.length > 0 || watcher.nextIndex >= memoryFrom, 'an event of the window is in memory or on disk')
     for (let position = 0; position < events.length; ) {
-      position = await this.#inPass(() => (watcher.ended ? position : this.#offerPiece(watcher, events, position)))
+      position = await this.#schedule(() => (watcher.ended ? position : this.#deliverBatch(watcher, events, position)))
       if (watcher.ended) return
       if (position < events.length) await watcher.request.ready?.()
     }
   }
 
   /**
-   * Offers the events from `position` on, as many as one piece may hold and the sink takes.
+   * Delivers one batch of events starting at `position`, or fewer if the sink stops accepting them.
    *
-   * @returns the position of the next.
+   * @returns The position of the next event.
    */
-  #offerPiece(watcher: LiveWatcher, events: Events, position: number): number {
+  #deliverBatch(watcher: LiveWatcher, events: EventSequence, position: number): number {
     let delivered = 0
     let next = position
-    for (; next < position + PIECE_SCAN_MAX && delivered < PIECE_EVENTS_MAX; next += 1) {
+    for (; next < position + BATCH_SCAN_MAX && delivered < BATCH_EVENTS_MAX; next += 1) {
       const event = events.at(next)
       if (event === undefined || watcher.ended) break
       this.#cost += SCAN_COST
       if (event.index < watcher.nextIndex) continue
-      if (!isWanted(watcher.request, event)) {
+      if (!matchesRequest(watcher.request, event)) {
         watcher.nextIndex = event.index + 1
         continue
       }
       this.#cost += DELIVERY_COST + eventBytes(event)
       if (!this.#hub.deliver(watcher, event)) {
-        // It was ready, and takes nothing: asking again would never end.
+        // The sink was ready but accepts nothing, so retrying would loop forever.
         if (delivered === 0) this.#hub.end(watcher, 'overflow')
         break
       }
@@ -159,12 +159,12 @@ export class CatchUp {
     return next
   }
 
-  /** Does a piece of work when the loop has a turn for it. */
-  #inPass<T>(piece: () => T): Promise<T> {
+  /** Runs a task in a later event loop pass that has budget for it. */
+  #schedule<T>(task: () => T): Promise<T> {
     return new Promise((resolve) => {
-      this.#passes.add(() => {
+      this.#queue.add(() => {
         this.#cost = 0
-        resolve(piece())
+        resolve(task())
         return this.#cost
       })
     })

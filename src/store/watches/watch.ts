@@ -1,24 +1,21 @@
 /**
- * Who wants to know: watchers, exact or recursive, once or stream, from now or from an index on.
+ * Registers watchers, and delivers live events to them. `watch-catchup.ts` delivers past events.
  *
- * Owns: registration and looking back in one step, live matching, ends and limits. Leaves to
- * others: catching up from memory and disk (watch-catchup.ts), the history itself, sockets (HTTP).
- *
- * Watchers hang in a tree of path segments, so that an event costs its depth and its matches, and the removal of a
- * directory finds the watchers below it by walking both trees side by side.
+ * Watchers are stored in a trie of path segments, so the cost of an event depends only on its depth and its matches. The removal of a
+ * directory finds the watchers below it by walking the trie and the removed subtree together.
  */
 import type { Event } from '../events/event.ts'
 import { type StoreOptions, WATCHERS_MAX_DEFAULT } from '../options.ts'
 import { gapBefore } from '../tree/index-gaps.ts'
 import type { Node } from '../tree/node.ts'
 import { ROOT } from '../tree/path.ts'
-import { CatchUp, type CatchUpHub, isWanted } from './watch-catchup.ts'
-import type { LiveWatcher, WatchEnd, Watcher, WatchPoint, WatchRequest, WatchSource } from './watcher.ts'
+import { type CatchUpHub, matchesRequest, WatchCatchUp } from './watch-catchup.ts'
+import type { LiveWatcher, WatchEnd, Watcher, WatchRequest, WatchSource, WatchTrieNode } from './watcher.ts'
 
-export type WatchAnswer =
+export type WatchResult =
   /** Registered. `index` is the store index at that moment. */
   | { readonly kind: 'registered'; readonly watcher: Watcher; readonly index: number }
-  /** The first event wanted (without `stream`) has happened already and is in memory: nothing was registered. */
+  /** The watch is not a stream, and its event has already happened and is in memory. Nothing was registered. */
   | { readonly kind: 'found'; readonly event: Event; readonly index: number }
   /** Error 401: the history from `requested` on is gone in part; the oldest usable index is `oldest`. */
   | {
@@ -27,15 +24,15 @@ export type WatchAnswer =
       readonly requested: number
       readonly storeIndex: number
     }
-  /** As many watchers as there may be. */
+  /** The limit on watchers is reached. */
   | { readonly kind: 'full' }
 
 /** All watchers of one store. */
 export class WatchHub {
   readonly #source: WatchSource
   readonly #watchersMax: number
-  readonly #catchUp: CatchUp
-  readonly #root = makePoint(undefined, '')
+  readonly #catchUp: WatchCatchUp
+  readonly #root = makeTrieNode(undefined, '')
   readonly #all = new Set<LiveWatcher>()
 
   constructor(source: WatchSource, options: StoreOptions) {
@@ -43,13 +40,13 @@ export class WatchHub {
     this.#watchersMax = options.watchersMax ?? WATCHERS_MAX_DEFAULT
     const hub: CatchUpHub = {
       join: (watcher) => {
-        this.#hang(watcher)
+        this.#attach(watcher)
         watcher.request.joined?.()
       },
       deliver: (watcher, event) => this.#deliver(watcher, event),
       end: (watcher, reason) => this.#end(watcher, reason),
     }
-    this.#catchUp = new CatchUp(source, options.historyReader, hub, options.nextPass)
+    this.#catchUp = new WatchCatchUp(source, options.historyReader, hub, options.nextPass)
   }
 
   /** How many watchers there are. */
@@ -57,35 +54,35 @@ export class WatchHub {
     return this.#all.size
   }
 
-  /** How many of them are still in the past. Looks at each: for operators. */
+  /** How many watchers are still catching up. It scans all watchers, so use it only for diagnostics. */
   get catchingUp(): number {
     let count = 0
     for (const { points } of this.#all) if (points === undefined) count += 1
     return count
   }
 
-  /** Looks back and registers, in one step. */
-  watch(request: WatchRequest): WatchAnswer {
+  /** Checks the history and registers the watcher, in one synchronous step. */
+  watch(request: WatchRequest): WatchResult {
     const { storeIndex, history } = this.#source
     const since = Number(request.since)
-    const past = since > 0 && since <= storeIndex
-    if (past && since <= this.#catchUp.clearedTo()) {
+    const startsInPast = since > 0 && since <= storeIndex
+    if (startsInPast && since <= this.#catchUp.clearedTo()) {
       return { kind: 'cleared', oldest: this.#catchUp.clearedTo() + 1, requested: since, storeIndex }
     }
-    const gapTo = past ? gapBefore(this.#source.tree, since) : undefined
+    const gapTo = startsInPast ? gapBefore(this.#source.tree, since) : undefined
     if (gapTo !== undefined) return { kind: 'cleared', oldest: gapTo + 1, requested: since, storeIndex }
-    if (past && !request.stream && since >= history.memoryFrom) {
+    if (startsInPast && !request.stream && since >= history.memoryFrom) {
       const event = this.#find(request, since)
       if (event !== undefined) return { kind: 'found', event, index: storeIndex }
     }
     if (this.#all.size >= this.#watchersMax) return { kind: 'full' }
-    const watcher = this.#makeWatcher(request, past ? since : Math.max(since, storeIndex + 1))
+    const watcher = this.#makeWatcher(request, startsInPast ? since : Math.max(since, storeIndex + 1))
     this.#all.add(watcher)
-    const missed = past && (request.stream || since < history.memoryFrom)
+    const missed = startsInPast && (request.stream || since < history.memoryFrom)
     if (missed && !this.#isUntouched(request, since)) this.#catchUp.start(watcher)
     else {
       watcher.nextIndex = Math.max(watcher.nextIndex, storeIndex + 1)
-      this.#hang(watcher)
+      this.#attach(watcher)
     }
     return { kind: 'registered', watcher, index: storeIndex }
   }
@@ -99,7 +96,7 @@ export class WatchHub {
     if (this.#root.children === undefined && this.#root.recursive === undefined) return
     const key = event.node.key
     const lastHidden = key.lastIndexOf('/_')
-    let point: WatchPoint = this.#root
+    let point: WatchTrieNode = this.#root
     let length = 0
     for (;;) {
       if (point.recursive !== undefined && lastHidden < length) this.#deliverAll(point.recursive, event)
@@ -115,21 +112,21 @@ export class WatchHub {
     if (removed !== undefined) this.#deliverBelow(point, removed, event)
   }
 
-  /** The state moved from `fromIndex` on without telling: every watcher of then looks back for what it missed. */
+  /** Makes all live watchers catch up from `fromIndex`, after a snapshot advanced the state without notifying them. */
   resume(fromIndex: number): void {
     for (const watcher of this.#all) {
       if (watcher.points === undefined || watcher.nextIndex > this.#source.storeIndex) continue
       watcher.nextIndex = Math.max(watcher.nextIndex, fromIndex)
-      this.#unhang(watcher)
+      this.#detach(watcher)
       this.#catchUp.start(watcher)
     }
   }
 
   /**
-   * The store index went on from `fromIndex` without events, and history begins anew. Whoever waits for an index that was
-   * passed over counts as another cluster did, and ends with 'cleared'; who looks back finds out by itself.
+   * Called when the store index has jumped from `fromIndex`, and the history was cleared. A live watcher that waits for a skipped index got
+   * it from another cluster, and ends with 'cleared'. Watchers that are catching up detect this themselves.
    */
-  passOver(fromIndex: number): void {
+  onIndexSkipped(fromIndex: number): void {
     const { storeIndex } = this.#source
     for (const watcher of this.#all) {
       const { points, nextIndex } = watcher
@@ -143,9 +140,8 @@ export class WatchHub {
   }
 
   /**
-   * True when the tree shows that nothing the request wants happened from `since` on: a file carries the index of its last
-   * change, and one that was removed since, itself or with a directory, came back with a later one. Without this, all who
-   * wait for a key that seldom changes would search the whole history at each request.
+   * Whether the tree proves that no matching event happened from `since` on. A file carries the index of its last change, and one that was
+   * removed and recreated has a later index. Without this check, every watch on a key that seldom changes would search the whole history.
    */
   #isUntouched(request: WatchRequest, since: number): boolean {
     if (request.recursive || request.morePaths !== undefined) return false
@@ -157,7 +153,7 @@ export class WatchHub {
     const { history } = this.#source
     for (let position = history.positionOf(since); ; position += 1) {
       const event = history.at(position)
-      if (event === undefined || isWanted(request, event)) return event
+      if (event === undefined || matchesRequest(request, event)) return event
     }
   }
 
@@ -173,19 +169,20 @@ export class WatchHub {
     return watcher
   }
 
-  #deliverHere(point: WatchPoint, event: Event): void {
+  #deliverHere(point: WatchTrieNode, event: Event): void {
     if (point.exact !== undefined) this.#deliverAll(point.exact, event)
     if (point.recursive !== undefined) this.#deliverAll(point.recursive, event)
   }
 
-  /** Walks both trees side by side. Not by recursion: a client chooses how deep they are. */
-  #deliverBelow(point: WatchPoint, removed: Node, event: Event): void {
+  /** Walks the trie and the removed subtree together. It does not recurse, because clients control their depth. */
+  #deliverBelow(point: WatchTrieNode, removed: Node, event: Event): void {
     const pending = [{ point, node: removed }]
     for (let level = pending.pop(); level !== undefined; level = pending.pop()) {
       const { children } = level.node
       if (level.point.children === undefined || children === undefined) continue
       const watched = level.point.children
-      // The shorter list. One transaction can make and remove a small directory thousands of times, with all watchers below it.
+      // Iterate over the shorter list. One transaction can create and remove a small directory thousands of times, with all watchers below
+      // it.
       for (const name of watched.size <= children.size ? watched.keys() : children.keys()) {
         const below = watched.get(name)
         const node = children.get(name)
@@ -199,12 +196,12 @@ export class WatchHub {
   #deliverAll(watchers: Set<LiveWatcher>, event: Event): void {
     for (const watcher of watchers) {
       if (this.#deliver(watcher, event)) continue
-      this.#unhang(watcher)
+      this.#detach(watcher)
       this.#catchUp.start(watcher)
     }
   }
 
-  /** False: the sink did not take it, and the watcher still wants it. */
+  /** Returns false if the sink did not accept the event, so that it has to be delivered again. */
   #deliver(watcher: LiveWatcher, event: Event): boolean {
     if (watcher.ended || event.index < watcher.nextIndex) return true
     watcher.nextIndex = event.index + 1
@@ -225,22 +222,22 @@ export class WatchHub {
     if (watcher.ended) return
     watcher.ended = true
     this.#all.delete(watcher)
-    this.#unhang(watcher)
+    this.#detach(watcher)
   }
 
-  #hang(watcher: LiveWatcher): void {
+  #attach(watcher: LiveWatcher): void {
     const { path, morePaths = [] } = watcher.request
-    watcher.points = [path, ...morePaths].map((each) => this.#hangAt(each, watcher))
+    watcher.points = [path, ...morePaths].map((each) => this.#attachAt(each, watcher))
   }
 
-  #hangAt(path: string, watcher: LiveWatcher): WatchPoint {
+  #attachAt(path: string, watcher: LiveWatcher): WatchTrieNode {
     let point = this.#root
     if (path !== ROOT) {
       for (const name of path.slice(1).split('/')) {
         point.children ??= new Map()
         let next = point.children.get(name)
         if (next === undefined) {
-          next = makePoint(point, name)
+          next = makeTrieNode(point, name)
           point.children.set(name, next)
         }
         point = next
@@ -256,12 +253,12 @@ export class WatchHub {
     return point
   }
 
-  #unhang(watcher: LiveWatcher): void {
-    for (const point of watcher.points ?? []) this.#unhangAt(point, watcher)
+  #detach(watcher: LiveWatcher): void {
+    for (const point of watcher.points ?? []) this.#detachAt(point, watcher)
     watcher.points = undefined
   }
 
-  #unhangAt(leaf: WatchPoint, watcher: LiveWatcher): void {
+  #detachAt(leaf: WatchTrieNode, watcher: LiveWatcher): void {
     let point = leaf
     const set = watcher.request.recursive ? point.recursive : point.exact
     set?.delete(watcher)
@@ -269,8 +266,8 @@ export class WatchHub {
       if (watcher.request.recursive) point.recursive = undefined
       else point.exact = undefined
     }
-    while (point.parent !== undefined && isBare(point)) {
-      const parent: WatchPoint = point.parent
+    while (point.parent !== undefined && isUnused(point)) {
+      const parent: WatchTrieNode = point.parent
       parent.children?.delete(point.name)
       if (parent.children?.size === 0) parent.children = undefined
       point = parent
@@ -278,10 +275,10 @@ export class WatchHub {
   }
 }
 
-function makePoint(parent: WatchPoint | undefined, name: string): WatchPoint {
+function makeTrieNode(parent: WatchTrieNode | undefined, name: string): WatchTrieNode {
   return { parent, name, children: undefined, exact: undefined, recursive: undefined }
 }
 
-function isBare(point: WatchPoint): boolean {
+function isUnused(point: WatchTrieNode): boolean {
   return point.children === undefined && point.exact === undefined && point.recursive === undefined
 }

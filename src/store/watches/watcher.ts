@@ -1,24 +1,22 @@
 /**
- * A watcher: what it asks for, where it stands, and why it ends. Types only.
- *
- * Leaves to others: live delivery (`watch.ts`), events of the past (`watch-catchup.ts`).
+ * The types for watch requests and watchers. `watch.ts` delivers live events, and `watch-catchup.ts` past events.
  */
 import type { Event } from '../events/event.ts'
-import type { History } from '../events/history.ts'
+import type { EventHistory } from '../events/history.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
 
-/** Why a watcher ended without its client asking for it. */
+/** Why a watcher ended without being cancelled. */
 export type WatchEnd =
-  /** Its sink took nothing though it was asked (`ready`). */
+  /** Its sink reported that it was ready, but accepted no event. */
   | 'overflow'
-  /** It was catching up and the events it still needed left the window, or its index was passed over. */
+  /** It was catching up and the events that it needed left the window, or its index was skipped. */
   | 'cleared'
   /** The disk could not be read for it. */
   | 'failed'
   /** The store shuts down. */
   | 'closed'
 
-/** What a watcher asks for, and where its events go. */
+/** The keys to watch, and the callbacks (the *sink*) that receive the events. */
 export interface WatchRequest {
   /** Canonical path; need not exist. */
   readonly path: string
@@ -30,22 +28,20 @@ export interface WatchRequest {
   /** `waitIndex`: events with this store index or a later one. 0: what happens from now on. */
   readonly since: number | bigint
   /**
-   * Takes an event; called in order, each event once, while it is being applied, never before `watch` returned. Must
-   * not throw and must be quick.
+   * Receives an event. It is called in order, once per event, and never before `watch` has returned. It must be fast, and must not throw.
    *
-   * False, for a stream only: it could not be taken now. The watcher goes back into the past, as far as this event, and
-   * catches up from there, with the rules of looking back. It closes with 'overflow' when the sink takes nothing although
-   * it was ready.
+   * A stream may return false if it cannot accept the event now. The watcher then catches up from this event, like a watch from a past
+   * index. It closes with 'overflow' if the sink accepts nothing although it was ready.
    */
   deliver(event: Event): boolean
   /** The watcher ended and not by `cancel`. At most once, and nothing follows. */
   closed(reason: WatchEnd): void
   /**
-   * Asked while catching up, before every piece of at most 64 events: undefined when the sink can take one, else a
-   * promise for that moment. Without it the sink counts as ready. Whoever waits here costs a cursor and nothing else.
+   * Called while catching up, before each batch of at most 64 events. Returns undefined if the sink can accept a batch, otherwise a promise
+   * that resolves when it can. Without it the sink is always ready. A waiting watcher costs only its cursor.
    */
   ready?(): Promise<void> | undefined
-  /** It was catching up, and has reached the present. */
+  /** Called when the watcher has caught up, and receives live events. */
   joined?(): void
 }
 
@@ -53,22 +49,22 @@ export interface WatchRequest {
 export interface Watcher {
   /** Ends it; `closed` is not called. Safe to call again, or late. */
   cancel(): void
-  /** The store index up to which it has got all events. Not to be asked while one is being delivered. */
+  /** The store index up to which the watcher has received all events. Do not call it during a delivery. */
   position(): number
 }
 
-/** What a hub needs from the state it serves. */
+/** The parts of the state machine that the watch hub reads. */
 export interface WatchSource {
   readonly storeIndex: number
   readonly tree: Pick<Keyspace, 'find'>
-  readonly history: History
+  readonly history: EventHistory
 }
 
-/** A segment of the paths that are watched. */
-export interface WatchPoint {
-  readonly parent: WatchPoint | undefined
+/** A node in the trie of watched paths, for one path segment. */
+export interface WatchTrieNode {
+  readonly parent: WatchTrieNode | undefined
   readonly name: string
-  children: Map<string, WatchPoint> | undefined
+  children: Map<string, WatchTrieNode> | undefined
   exact: Set<LiveWatcher> | undefined
   recursive: Set<LiveWatcher> | undefined
 }
@@ -76,9 +72,9 @@ export interface WatchPoint {
 /** A watcher as hub and catch-up see it. */
 export interface LiveWatcher extends Watcher {
   readonly request: WatchRequest
-  /** The least store index it still wants. Rises past every event it got, so that none comes twice. */
+  /** The lowest store index that it still needs. It rises past every delivered event, so that none is delivered twice. */
   nextIndex: number
-  /** Where it hangs, one for each path; undefined while it catches up and once it ended. */
-  points: readonly WatchPoint[] | undefined
+  /** Its trie nodes, one for each path. Undefined while it catches up, and once it has ended. */
+  points: readonly WatchTrieNode[] | undefined
   ended: boolean
 }

@@ -1,8 +1,5 @@
 /**
- * Compare-and-swap and compare-and-delete.
- *
- * Owns: what is compared with what, the causes of error 101, the order of checks. Leaves to others: the
- * tree (keyspace), writing and taking (writes.ts, removals.ts).
+ * Applies compare-and-swap and compare-and-delete, including the order of their checks and the causes of error 101.
  */
 import { ErrorCode } from '../../api.ts'
 import type { CompareAndDeleteCommand, CompareAndSwapCommand, PrevIndex } from '../commands/command.ts'
@@ -11,7 +8,7 @@ import { makeEvent } from '../events/event.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
 import { type Node, viewNode, viewRemoved } from '../tree/node.ts'
 import { ROOT } from '../tree/path.ts'
-import { changed, rewritten } from './writes.ts'
+import { successOf, withNewValue } from './writes.ts'
 
 /**
  * PUT with prevIndex or prevValue: replaces value and TTL when the comparison holds, and keeps `createdIndex`.
@@ -33,9 +30,9 @@ export function compareAndSwap(tree: Keyspace, command: CompareAndSwapCommand, c
 
   const index = tree.advance()
   const prevNode = viewNode(old, clockMs)
-  const node = rewritten(old, command, index, clockMs)
+  const node = withNewValue(old, command, index, clockMs)
   tree.put(cursor, path, node, index, refresh)
-  return changed(makeEvent(index, 'compareAndSwap', viewNode(node, clockMs), prevNode, false, refresh))
+  return successOf(makeEvent(index, 'compareAndSwap', viewNode(node, clockMs), prevNode, false, refresh))
 }
 
 /**
@@ -56,7 +53,7 @@ export function compareAndDelete(tree: Keyspace, command: CompareAndDeleteComman
 
   const index = tree.advance()
   tree.take(cursor)
-  return changed(makeEvent(index, 'compareAndDelete', viewRemoved(old, index), viewNode(old, clockMs), false, false))
+  return successOf(makeEvent(index, 'compareAndDelete', viewRemoved(old, index), viewNode(old, clockMs), false, false))
 }
 
 /** Undefined when everything that was given holds, else the cause of error 101. */

@@ -1,55 +1,54 @@
 /**
- * The conditions of a transaction.
- *
- * Owns: when each holds, and the error when it does not. They read nothing but the tree: the history differs between members.
+ * Checks the conditions of a transaction. They read only the tree, because the history differs between members.
  */
 import { ErrorCode } from '../../api.ts'
 import type { KeyCondition } from '../commands/command.ts'
-import { raisedAt } from '../commands/level.ts'
-import type { Failure } from '../commands/outcome.ts'
+import { levelRaisedAt } from '../commands/feature-level.ts'
+import type { CommandFailure } from '../commands/outcome.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
-import { type Node, shownIndex } from '../tree/node.ts'
+import { type Node, visibleModifiedIndex } from '../tree/node.ts'
 import { ROOT } from '../tree/path.ts'
 
-/** Of a value in the cause of an error. */
+/** The most characters of a value that appear in the cause of an error. */
 const SHOWN_CHARS_MAX = 200
 
 /**
- * Undefined: it holds.
+ * Returns undefined if the condition holds, otherwise one of these errors:
  *
- * - 100: there is nothing; 104: a file is in the way.
+ * - 100: the key does not exist; 104: an ancestor is a file.
  * - 101: a comparison fails.
- * - 102: a value is expected of a directory.
- * - 105: something is there.
+ * - 102: `prevValue` is given for a directory.
+ * - 105: the key already exists.
  */
-export function violationOf(tree: Keyspace, condition: KeyCondition): Failure | undefined {
+export function checkCondition(tree: Keyspace, condition: KeyCondition): CommandFailure | undefined {
   const { path, prevExist, prevIndex, prevValue, unchangedSince } = condition
   const cursor = tree.walk(path)
   const { node } = cursor
   if (prevExist === false) return node === undefined ? undefined : tree.fail(ErrorCode.keyExists, path)
   if (node === undefined) return tree.lookupFailure(cursor, path)
-  if (prevIndex !== undefined && prevIndex !== shownIndex(node)) {
-    return tree.fail(ErrorCode.compareFailed, `[${prevIndex} != ${shownIndex(node)}]`)
+  if (prevIndex !== undefined && prevIndex !== visibleModifiedIndex(node)) {
+    return tree.fail(ErrorCode.compareFailed, `[${prevIndex} != ${visibleModifiedIndex(node)}]`)
   }
   if (prevValue !== undefined && prevValue !== node.value) {
     if (node.value === undefined) return tree.fail(ErrorCode.notFile, path)
-    return tree.fail(ErrorCode.compareFailed, `[${shortened(prevValue)} != ${shortened(node.value)}]`)
+    return tree.fail(ErrorCode.compareFailed, `[${truncate(prevValue)} != ${truncate(node.value)}]`)
   }
-  const change = unchangedSince === undefined ? undefined : changeAfter(tree, node, unchangedSince)
+  const change = unchangedSince === undefined ? undefined : describeChangeAfter(tree, node, unchangedSince)
   return change === undefined ? undefined : tree.fail(ErrorCode.compareFailed, change)
 }
 
-/** Names no key: that could be a hidden one. */
-function changeAfter(tree: Keyspace, node: Node, index: number): string | undefined {
+/** Describes a change at or below `node` after `index`, if there was one. It does not name the changed key, which could be hidden. */
+function describeChangeAfter(tree: Keyspace, node: Node, index: number): string | undefined {
   // The root has no row in which it could note removals.
   const newest = node.key === ROOT ? tree.storeIndex : Math.max(node.modifiedIndex, node.children?.newestIndex ?? 0)
-  // Until then a removal left no index behind. So an older `newestIndex` may be that of a removed key, which only some members remember.
-  const knownFrom = node.dir ? raisedAt(tree) : 0
+  // Before the feature level was raised, removals were not recorded. So an older `newestIndex` may belong to a removed key, and differ
+  // between members.
+  const knownFrom = node.dir ? levelRaisedAt(tree) : 0
   if (newest > Math.max(index, knownFrom)) return `${node.key} has changed at index ${newest}`
   if (index < knownFrom) return `${node.key} may have changed: removals are known from index ${knownFrom} on`
   return undefined
 }
 
-function shortened(value: string): string {
+function truncate(value: string): string {
   return value.length <= SHOWN_CHARS_MAX ? value : `${value.slice(0, SHOWN_CHARS_MAX).toWellFormed()}…`
 }

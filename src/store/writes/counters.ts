@@ -1,19 +1,19 @@
 /**
- * The counters of `/v2/stats/store`.
- *
- * Owns: which outcome moves which counter, quirks included.
- * Leaves to others: keeping them (rows.ts), the auth flag's phantom reads (not copied).
+ * Updates the counters of `/v2/stats/store` as etcd does, quirks included. etcd's internal reads of the auth flag are not counted.
  */
 import { ErrorCode, type StoreStatsJson } from '../../api.ts'
 import type { Command } from '../commands/command.ts'
 import type { Outcome } from '../commands/outcome.ts'
 import type { Counters } from '../saving/rows.ts'
 
-/** Commands that are answered. */
-type Answered = Extract<Command['kind'], 'set' | 'create' | 'update' | 'compareAndSwap' | 'delete' | 'compareAndDelete'>
+/** The kinds of commands that have counters. */
+type CountedKind = Extract<
+  Command['kind'],
+  'set' | 'create' | 'update' | 'compareAndSwap' | 'delete' | 'compareAndDelete'
+>
 
 /** Counts the outcome of a command. */
-export function countOutcome(counters: Counters, kind: Answered, outcome: Outcome): void {
+export function countOutcome(counters: Counters, kind: CountedKind, outcome: Outcome): void {
   const success = outcome.ok || countsAsSuccess(kind, outcome.code)
   switch (kind) {
     case 'set':
@@ -49,7 +49,7 @@ export function statsJson(counters: Counters, watchers: number): StoreStatsJson 
   return { ...counters, watchers }
 }
 
-function countsAsSuccess(kind: Answered, code: ErrorCode): boolean {
+function countsAsSuccess(kind: CountedKind, code: ErrorCode): boolean {
   switch (kind) {
     case 'delete':
     case 'compareAndSwap':

@@ -1,75 +1,75 @@
 /**
- * What one entry does to the keys: a write, a transaction or an expiry.
+ * Applies the key changes of one entry: a write, a transaction or an expiry.
  *
- * Owns: what follows each change, in this order: its counter, the note in its directory, its annex, and telling of it. Leaves to others:
- * the changes themselves (writes.ts, comparisons.ts, removals.ts), whether a transaction can be made (transaction.ts).
+ * After each change it updates the counters, records the index in the directory, attaches the event metadata and emits the event, in that
+ * order.
  */
 import assert from 'node:assert'
-import type { Byline, KeyCommand, TransactionCommand } from '../commands/command.ts'
-import { Level } from '../commands/level.ts'
+import type { Authorship, KeyCommand, TransactionCommand } from '../commands/command.ts'
+import { FeatureLevel } from '../commands/feature-level.ts'
 import type { Outcome } from '../commands/outcome.ts'
-import { type Annex, RemovedContents } from '../events/annex.ts'
-import { type Event, isLasting, isRemoval } from '../events/event.ts'
+import { changesPermanentKey, type Event, isRemoval } from '../events/event.ts'
+import { type EventMetadata, RemovedContents } from '../events/event-metadata.ts'
 import type { Counters } from '../saving/rows.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
 import type { Node } from '../tree/node.ts'
 import { parentPath } from '../tree/path.ts'
 import { countOutcome } from './counters.ts'
 import { expire } from './removals.ts'
-import { changeKey, obstacleTo } from './transaction.ts'
+import { changeKey, dryRunTransaction } from './transaction.ts'
 
-/** @param removed The node that the event took away, if that may have been a directory. */
-type Happened = (event: Event, removed: Node | undefined) => void
+/** @param removed The node that the event removed, if it may have been a directory. */
+type EventListener = (event: Event, removed: Node | undefined) => void
 
-type Signed<Command> = Command & { readonly by?: Byline | undefined }
+type WithAuthorship<Command> = Command & { readonly by?: Authorship | undefined }
 
 export class KeyWrites {
   readonly #tree: Keyspace
   readonly #counters: Counters
   readonly #clockMs: number
   readonly #level: number
-  readonly #happened: Happened
+  readonly #onEvent: EventListener
   #contents: RemovedContents | undefined
 
-  constructor(tree: Keyspace, counters: Counters, clockMs: number, level: number, happened: Happened) {
+  constructor(tree: Keyspace, counters: Counters, clockMs: number, level: number, onEvent: EventListener) {
     this.#tree = tree
     this.#counters = counters
     this.#clockMs = clockMs
     this.#level = level
-    this.#happened = happened
+    this.#onEvent = onEvent
   }
 
-  change(command: Signed<KeyCommand>): Outcome {
+  change(command: WithAuthorship<KeyCommand>): Outcome {
     const removed = this.#removedBy(command)
-    const outcome = this.#make(command)
-    if (outcome.ok) this.#tell(outcome.event, removed, command.by)
+    const outcome = this.#applyChange(command)
+    if (outcome.ok) this.#emit(outcome.event, removed, command.by)
     return outcome
   }
 
-  transact(command: Signed<TransactionCommand>): Outcome {
-    const obstacle = obstacleTo(this.#tree, command, this.#clockMs)
-    if (obstacle !== undefined) return obstacle
+  transact(command: WithAuthorship<TransactionCommand>): Outcome {
+    const failure = dryRunTransaction(this.#tree, command, this.#clockMs)
+    if (failure !== undefined) return failure
     const { changes, note, by = { timeMs: 0, author: '' } } = command
     const firstIndex = this.#tree.storeIndex + 1
     const removed: (Node | undefined)[] = []
     const events = changes.map((change) => {
       removed.push(this.#removedBy(change))
-      const outcome = this.#make(change)
+      const outcome = this.#applyChange(change)
       assert(outcome.ok, 'what was rehearsed can be made')
       return outcome.event
     })
-    const told = events.filter(({ refresh }) => !refresh)
-    const counts = { firstIndex, lastIndex: this.#tree.storeIndex, eventCount: told.length }
-    const annex = { ...by, transaction: { ...counts, isLasting: told.some(isLasting), note } }
-    for (const [at, event] of events.entries()) this.#tell(event, removed[at], annex)
+    const visible = events.filter(({ refresh }) => !refresh)
+    const counts = { firstIndex, lastIndex: this.#tree.storeIndex, eventCount: visible.length }
+    const metadata = { ...by, transaction: { ...counts, isLasting: visible.some(changesPermanentKey), note } }
+    for (const [at, event] of events.entries()) this.#emit(event, removed[at], metadata)
     return { ok: true, event: events.at(-1) as Event, events }
   }
 
-  expire(by: Byline | undefined): void {
+  expire(by: Authorship | undefined): void {
     expire(this.#tree, this.#clockMs, (event, node) => {
       this.#counters.expireCount += 1
       this.#touch(event)
-      this.#tell(event, node, by)
+      this.#emit(event, node, by)
     })
   }
 
@@ -77,7 +77,7 @@ export class KeyWrites {
     return command.kind === 'delete' ? this.#tree.find(command.path) : undefined
   }
 
-  #make(command: KeyCommand): Outcome {
+  #applyChange(command: KeyCommand): Outcome {
     const outcome = changeKey(this.#tree, command, this.#clockMs)
     countOutcome(this.#counters, command.kind, outcome)
     if (outcome.ok) this.#touch(outcome.event)
@@ -85,22 +85,22 @@ export class KeyWrites {
   }
 
   #touch(event: Event): void {
-    // Entries below this level have to give the tree that they gave when they were first applied.
-    if (this.#level < Level.transactions) return
+    // Replaying entries from below this feature level must produce the same tree as when they were first applied.
+    if (this.#level < FeatureLevel.transactions) return
     if (isRemoval(event)) this.#tree.touch(parentPath(event.node.key), event.index)
     else if (event.node.dir && event.action === 'update') this.#tree.touch(event.node.key, event.index)
   }
 
-  #tell(event: Event, removed: Node | undefined, annex: Annex | undefined): void {
+  #emit(event: Event, removed: Node | undefined, metadata: EventMetadata | undefined): void {
     if (event.refresh) return
-    event.annex = annex !== undefined && removed?.dir === true ? this.#withContents(annex, removed) : annex
-    this.#happened(event, removed)
+    event.metadata = metadata !== undefined && removed?.dir === true ? this.#withContents(metadata, removed) : metadata
+    this.#onEvent(event, removed)
   }
 
-  #withContents(annex: Annex, directory: Node): Annex {
-    if (directory.deadlineMs !== 0) return annex
+  #withContents(metadata: EventMetadata, directory: Node): EventMetadata {
+    if (directory.deadlineMs !== 0) return metadata
     this.#contents ??= new RemovedContents()
-    const removed = this.#contents.of(directory)
-    return removed === undefined ? annex : { ...annex, removed }
+    const removed = this.#contents.collect(directory)
+    return removed === undefined ? metadata : { ...metadata, removed }
   }
 }

@@ -1,8 +1,5 @@
 /**
- * Delete and expire: nodes that go without a comparison.
- *
- * Owns: what may be removed with which flags and every error, which nodes an expiry entry takes.
- * Leaves to others: the tree (keyspace), who hears of it (state-machine), when to propose an expiry (the leader).
+ * Applies unconditional deletes and expiry. The leader decides when to propose an expiry.
  */
 import { ErrorCode } from '../../api.ts'
 import { type DeleteCommand, EXPIRED_COUNT_MAX } from '../commands/command.ts'
@@ -11,7 +8,7 @@ import { type Event, makeEvent } from '../events/event.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
 import { type Node, viewNode, viewRemoved } from '../tree/node.ts'
 import { ROOT } from '../tree/path.ts'
-import { changed } from './writes.ts'
+import { successOf } from './writes.ts'
 
 /**
  * DELETE without conditions.
@@ -34,20 +31,21 @@ export function remove(tree: Keyspace, command: DeleteCommand, clockMs: number):
 
   const index = tree.advance()
   tree.take(cursor)
-  return changed(makeEvent(index, 'delete', viewRemoved(old, index), viewNode(old, clockMs), false, false))
+  return successOf(makeEvent(index, 'delete', viewRemoved(old, index), viewNode(old, clockMs), false, false))
 }
 
 /**
- * Removes what is due at `clockMs`, soonest first, one store index and one event each, at most `EXPIRED_COUNT_MAX`.
+ * Removes the nodes that have expired at `clockMs`, earliest first, and at most `EXPIRED_COUNT_MAX`. Each takes one store index and makes
+ * one event.
  *
- * @param happened Called with each event, and the node that it took away, as it happens.
+ * @param onEvent Called after each removal, with its event and the removed node.
  */
-export function expire(tree: Keyspace, clockMs: number, happened: (event: Event, node: Node) => void): void {
+export function expire(tree: Keyspace, clockMs: number, onEvent: (event: Event, node: Node) => void): void {
   for (let count = 0; count < EXPIRED_COUNT_MAX; count += 1) {
     const node = tree.dueAt(clockMs)
     if (node === undefined) return
     const index = tree.advance()
     tree.take(tree.walk(node.key))
-    happened(makeEvent(index, 'expire', viewRemoved(node, index), viewNode(node, clockMs), false, false), node)
+    onEvent(makeEvent(index, 'expire', viewRemoved(node, index), viewNode(node, clockMs), false, false), node)
   }
 }

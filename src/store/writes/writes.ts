@@ -1,8 +1,5 @@
 /**
- * Set, create and update: the writes without a comparison.
- *
- * Owns: what each does to which target, every error, the TTL rules. Leaves to others:
- * the tree (keyspace), who hears of it (state-machine).
+ * Applies set, create and update, the writes without a comparison, including their errors and TTL rules.
  */
 import { ErrorCode } from '../../api.ts'
 import type { CompareAndSwapCommand, CreateCommand, SetCommand, Ttl, UpdateCommand } from '../commands/command.ts'
@@ -10,13 +7,13 @@ import type { Outcome } from '../commands/outcome.ts'
 import { type Event, makeEvent } from '../events/event.ts'
 import { Children } from '../tree/children.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
-import { makeDirectory, makeFile, type Node, renewed, viewNode } from '../tree/node.ts'
+import { makeDirectory, makeFile, type Node, viewNode, withRenewedTtl } from '../tree/node.ts'
 import { childPath, ROOT } from '../tree/path.ts'
 
-/** Before this wall time (2000-01-01Z) an expiration is nonsense and SET, CREATE and POST take it for "none". */
+/** Set and create treat an expiration before this wall time (2000-01-01Z) as invalid, and store no TTL. */
 const EXPIRATION_MIN_MS = 946_684_800_000
 
-/** The deadline of a TTL that starts now. Never 0, for 0 is "none". */
+/** The deadline of a TTL that starts now, or 0 if there is no TTL. A real deadline is never 0. */
 export function deadlineOf(ttl: Ttl | undefined, clockMs: number): number {
   return ttl === undefined ? 0 : Math.min(Math.max(1, clockMs + ttl.ms), Number.MAX_SAFE_INTEGER)
 }
@@ -38,15 +35,15 @@ export function set(tree: Keyspace, command: SetCommand, clockMs: number): Outco
   if (old?.dir === true) return tree.fail(ErrorCode.notFile, old.key)
 
   const index = tree.advance()
-  const ttl = sensible(command.ttl)
+  const ttl = plausibleTtl(command.ttl)
   const prevNode = old === undefined ? undefined : viewNode(old, clockMs)
   // As in etcd, a refresh creates the key anew, and with `dir` turns it into a directory.
   const keepsValue = refresh && old !== undefined && !command.dir
   const node = keepsValue
-    ? renewed(old, index, deadlineOf(ttl, clockMs), ttl?.expirationMs ?? 0, index)
+    ? withRenewedTtl(old, index, deadlineOf(ttl, clockMs), ttl?.expirationMs ?? 0, index)
     : makeNode(old?.key ?? path, command.dir, command.value, index, ttl, clockMs)
   tree.put(cursor, path, node, index, keepsValue)
-  return changed(makeEvent(index, 'set', viewNode(node, clockMs), prevNode, old === undefined, refresh))
+  return successOf(makeEvent(index, 'set', viewNode(node, clockMs), prevNode, old === undefined, refresh))
 }
 
 /**
@@ -65,18 +62,18 @@ export function create(tree: Keyspace, command: CreateCommand, clockMs: number):
   if (cursor.node !== undefined) return tree.fail(ErrorCode.keyExists, cursor.node.key)
 
   const index = tree.advance()
-  const node = makeNode(path, command.dir, command.value, index, sensible(command.ttl), clockMs)
+  const node = makeNode(path, command.dir, command.value, index, plausibleTtl(command.ttl), clockMs)
   tree.put(cursor, path, node, index)
-  return changed(makeEvent(index, 'create', viewNode(node, clockMs), undefined, true, false))
+  return successOf(makeEvent(index, 'create', viewNode(node, clockMs), undefined, true, false))
 }
 
 /**
- * PUT with prevExist=true: replaces value and TTL of what is there, and keeps its `createdIndex`. Of a directory only the
- * TTL; its event shows the new index, the directory keeps the old one.
+ * PUT with prevExist=true: replaces the value and TTL of an existing node, and keeps its `createdIndex`. For a directory only the TTL
+ * changes. Its event shows the new index, but the directory keeps the old one.
  *
- * - 100: there is nothing.
- * - 102: a value for a directory.
- * - 104: a file is in the way.
+ * - 100: the key does not exist.
+ * - 102: a value is given for a directory.
+ * - 104: an ancestor is a file.
  * - 107: the root.
  */
 export function update(tree: Keyspace, command: UpdateCommand, clockMs: number): Outcome {
@@ -89,14 +86,14 @@ export function update(tree: Keyspace, command: UpdateCommand, clockMs: number):
 
   const index = tree.advance()
   const prevNode = viewNode(old, clockMs)
-  const node = rewritten(old, command, index, clockMs)
+  const node = withNewValue(old, command, index, clockMs)
   tree.put(cursor, path, node, index, command.refresh)
   const view = { ...viewNode(node, clockMs), modifiedIndex: index }
-  return changed(makeEvent(index, 'update', view, prevNode, false, command.refresh))
+  return successOf(makeEvent(index, 'update', view, prevNode, false, command.refresh))
 }
 
-/** The record that replaces `old` when its value and TTL are written over. */
-export function rewritten(
+/** Builds the node that replaces `old` when its value and TTL are overwritten. */
+export function withNewValue(
   old: Node,
   { value, ttl, refresh }: UpdateCommand | CompareAndSwapCommand,
   index: number,
@@ -104,17 +101,17 @@ export function rewritten(
 ): Node {
   const deadlineMs = deadlineOf(ttl, clockMs)
   const expirationMs = ttl?.expirationMs ?? 0
-  if (old.dir) return renewed(old, old.modifiedIndex, deadlineMs, expirationMs)
-  if (refresh) return renewed(old, index, deadlineMs, expirationMs)
+  if (old.dir) return withRenewedTtl(old, old.modifiedIndex, deadlineMs, expirationMs)
+  if (refresh) return withRenewedTtl(old, index, deadlineMs, expirationMs)
   return makeFile(old.key, value, old.createdIndex, index, deadlineMs, expirationMs)
 }
 
 /** Wraps an event as an outcome. */
-export function changed(event: Event): Outcome {
+export function successOf(event: Event): Outcome {
   return { ok: true, event }
 }
 
-function sensible(ttl: Ttl | undefined): Ttl | undefined {
+function plausibleTtl(ttl: Ttl | undefined): Ttl | undefined {
   return ttl !== undefined && ttl.expirationMs < EXPIRATION_MIN_MS ? undefined : ttl
 }
 

@@ -7,7 +7,7 @@ import { type RestoreOptions, restore } from '../../../src/disk/backup/restore.t
 import { Database } from '../../../src/disk/database.ts'
 import type { MemberState } from '../../../src/replica/disk.ts'
 import { initialMemberId } from '../../../src/replica/start/bootstrap.ts'
-import { LEVEL_MAX } from '../../../src/store/commands/level.ts'
+import { LEVEL_MAX } from '../../../src/store/commands/feature-level.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { command, type StoreRig, ttl } from '../../support/store-rig.ts'

@@ -27,7 +27,7 @@ test('a generation that the log does not name is deleted, finished or not', asyn
   const { files, rig } = await saved()
   const other = new StoreRig()
   other.do(command.set('/k', 'staged'))
-  await rig.disk.stage(false).finish({ ...other.store.cut(true), membership: MEMBERSHIP })
+  await rig.disk.stage(false).finish({ ...other.store.captureCheckpoint(true), membership: MEMBERSHIP })
   const again = await DiskRig.on(await files.open())
   await again.disk.close()
   expect([again.store.tree.find('/k')?.value, ...files.tables.keys()]).toEqual(['new', 'keys-1'])

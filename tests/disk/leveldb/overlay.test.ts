@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import type { TableFile } from '../../../src/disk/leveldb/run.ts'
 import { scanTables } from '../../../src/disk/leveldb/scan.ts'
 import { namesIn, readCurrent, readManifestFile, runsOf } from '../../../src/disk/leveldb/verify.ts'
-import type { TakeRows } from '../../../src/store/saving/row-block.ts'
+import type { RowsVisitor } from '../../../src/store/saving/row-block.ts'
 import type { Row } from '../../../src/store/saving/rows.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { cases } from '../../support/search.ts'
@@ -50,7 +50,7 @@ test('later rows win, deletions hide, and keys stay in order', async () => {
         return isPut ? { type: 'put', key: bytes(key), value: bytes(String(at)) } : { type: 'del', key: bytes(key) }
       })
       const seen: (readonly [string, string])[] = []
-      const take: TakeRows = (rows, from, to) => {
+      const take: RowsVisitor = (rows, from, to) => {
         for (let at = from; at < to; at += 1) {
           const row = rows.span(at)
           seen.push([row.key().toString('latin1'), String(row.value())])

@@ -8,8 +8,8 @@ import { WRITE_ATTEMPTS_MAX } from '../../../src/http/access/permit.ts'
 import { Slices } from '../../../src/http/keys/slices.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
+import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
 import { UNCONDITIONAL } from '../../../src/store/commands/fence.ts'
-import { Level } from '../../../src/store/commands/level.ts'
 import { rights } from '../../support/auth-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { requestText, startHttp } from '../../support/http-member.ts'
@@ -48,7 +48,7 @@ async function start({ login, before = [] }) {
   const member = new FakeMember()
   const change = (...puts) => member.apply({ kind: 'access', prevAuthIndex: member.store.auth.index, puts })
   const set = (key, value) => member.apply({ ...command.set(key, value, { ttl: ttl(1000) }), fence: UNCONDITIONAL })
-  member.apply({ kind: 'raiseLevel', to: Level.fences })
+  member.apply({ kind: 'raiseLevel', to: FeatureLevel.fences })
   change(flag(true), role('app', ['/*']), ann(['app']), putToken(TOKEN_RECORD), ...before)
   set('/db', 'first')
   const revertible = set('/db', 'old').event.index

@@ -6,7 +6,7 @@ import { AuthRecords } from '../../../src/auth/records.ts'
 import { hashOf, idOf, newToken } from '../../../src/auth/token-text.ts'
 import { TOKENS_MAX } from '../../../src/auth/tokens.ts'
 import { AUDIT_LIMITS, Audit } from '../../../src/http/access/audit.ts'
-import { Level } from '../../../src/store/commands/level.ts'
+import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
 import { startChanges } from '../../support/changes-rig.ts'
 import { command } from '../../support/store-rig.ts'
 
@@ -18,7 +18,7 @@ async function start() {
   const auditLog = { info: (fields) => lines.push(JSON.parse(JSON.stringify(fields))) }
   const { url, member, http } = await startChanges({ auditLog })
   const root = newToken()
-  member.apply({ kind: 'raiseLevel', to: Level.access })
+  member.apply({ kind: 'raiseLevel', to: FeatureLevel.access })
   member.apply({
     kind: 'access',
     prevAuthIndex: 0,

@@ -10,7 +10,7 @@ import { hashOf, newToken } from '../../../src/auth/token-text.ts'
 import { CatchUp } from '../../../src/http/access/catch-up.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
-import { Level } from '../../../src/store/commands/level.ts'
+import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
 import { resolverAt } from '../../support/dns-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { startHttp } from '../../support/http-member.ts'
@@ -22,7 +22,7 @@ const both = (...patterns) => ({ kv: { read: patterns, write: patterns } })
 
 async function startMember() {
   const member = new FakeMember()
-  member.apply({ kind: 'raiseLevel', to: Level.access })
+  member.apply({ kind: 'raiseLevel', to: FeatureLevel.access })
   const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} })
   const http = await startHttp(
     { consul: { catalog, keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' }, legacyEndpoints: true },

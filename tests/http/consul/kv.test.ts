@@ -4,7 +4,7 @@ import { putRole, putToken, putUser } from '../../../src/auth/records.ts'
 import { hashOf, newToken } from '../../../src/auth/token-text.ts'
 import { claimIn } from '../../../src/auth/tokens.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
-import { leaveGap } from '../../../src/store/tree/index-gaps.ts'
+import { addIndexGap } from '../../../src/store/tree/index-gaps.ts'
 import { askConsul } from '../../support/consul-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
@@ -113,7 +113,7 @@ test('an answer shows one moment, though keys change while it is rendered', asyn
 
 test('an index that a forced recovery has skipped is answered at once', async () => {
   const { get, member } = await rig(['/a/b'])
-  leaveGap(member.store.tree, 1000)
+  addIndexGap(member.store.tree, 1000)
   expect((await get('a/?recurse&index=500')).index).toBe(1000)
 })
 

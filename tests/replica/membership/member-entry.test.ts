@@ -24,7 +24,7 @@ const [A, B, C, NEW, GONE] = ['a1', 'b2', 'c3', 'd4', 'e5'].map(memberId) as [
 function makeStore(ids = [A, B, C]): StateMachine {
   const store = new StateMachine()
   const names = { name: 'n', clientUrls: undefined }
-  store.found(ids.map((id) => ({ kind: 'putMember', id, peerUrls: [`http://${id}:1`], ...names })))
+  store.addInitialMembers(ids.map((id) => ({ kind: 'putMember', id, peerUrls: [`http://${id}:1`], ...names })))
   store.apply({ index: 1, term: 1, stampMs: 0 }, { kind: 'removeMember', id: GONE })
   return store
 }

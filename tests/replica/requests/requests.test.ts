@@ -27,6 +27,6 @@ test('an update names the change that it has seen last; asked of one that has no
   const { store, requests } = makeRequests()
   const request = { kind: 'update', id: NEW, peerUrls: ['http://b:3'] } as const
   expect(requests.changeProposer.prepare(request)).toEqual({ ...request, seenIndex: 0 })
-  store.found([{ kind: 'putMember', id: NEW, peerUrls: ['http://b:1'], name: 'b', clientUrls: [] }])
+  store.addInitialMembers([{ kind: 'putMember', id: NEW, peerUrls: ['http://b:1'], name: 'b', clientUrls: [] }])
   expect(requests.changeProposer.prepare(request)).toEqual({ ...request, seenIndex: 1 })
 })

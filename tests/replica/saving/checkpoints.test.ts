@@ -43,7 +43,7 @@ describe('a checkpoint is due', () => {
   test('after a short command that removes many bytes', () => {
     const { rig, turn } = make({ bytes: 10_000 })
     rig.do(command.set('/k', 'v'.repeat(20_000)))
-    rig.store.cut()
+    rig.store.captureCheckpoint()
     expect(turn(1)).toBeUndefined()
     rig.do(command.remove('/k'))
     expect(turn(1)).toBeDefined()
@@ -65,7 +65,7 @@ describe('a checkpoint is due', () => {
     rig.do(command.remove('/k'))
     expect(turn(1)).toBeUndefined()
     first.ended(true)
-    expect(turn(0)?.proof.count).toBe(0)
+    expect(turn(0)?.checksum.count).toBe(0)
   })
 
   test('after a removed directory is swept, or at four times the bound', () => {
@@ -77,7 +77,7 @@ describe('a checkpoint is due', () => {
     }
     patient.rig.store.sweep()
     expect(patient.take()).toBeDefined()
-    expect(overdue.turn(1)?.proof.count).toBe(0)
+    expect(overdue.turn(1)?.checksum.count).toBe(0)
   })
 
   test('not for what a snapshot has replaced', () => {
@@ -114,7 +114,7 @@ describe('whoever asks for one', () => {
     checkpoints.request(done, false)
     expect([take(), done.mock.calls.length]).toEqual([undefined, 1])
     checkpoints.request(done, true)
-    expect([take()?.isWhole, done.mock.calls.length]).toEqual([true, 1])
+    expect([take()?.isFull, done.mock.calls.length]).toEqual([true, 1])
   })
 
   test.each([0, 1])('waits for the one under way, and for the %i entries after it', (count) => {
@@ -137,13 +137,13 @@ describe('whoever asks for one', () => {
     expect([done.mock.calls.length, checkpoints.savedIndex]).toEqual([0, 0])
     const whole = take()
     whole?.ended(true)
-    expect([whole?.isWhole, done.mock.calls.length, checkpoints.savedIndex, checkpoints.wholeIndex]).toEqual([
+    expect([whole?.isFull, done.mock.calls.length, checkpoints.savedIndex, checkpoints.wholeIndex]).toEqual([
       true,
       1,
       3,
       3,
     ])
-    expect(turn(10)?.isWhole).toBe(false)
+    expect(turn(10)?.isFull).toBe(false)
   })
 })
 
@@ -173,7 +173,7 @@ describe('on a disk that is short of room', () => {
     const checkpoint = turn(10)
     expect(checkpoint).toMatchObject({
       blocks: [],
-      keptBounds: { eventsMax: 0 },
+      retentionBounds: { eventsMax: 0 },
       marks: { clearedTo: rig.store.storeIndex },
     })
     expect([...checkpoint.changes].map(([path]) => path)).toContain('/a')

@@ -47,7 +47,9 @@ describe('a new cluster', () => {
   })
 
   test('has its members on disk before the first entry', () => {
-    expect([...bootstrap(MEMBERS, 'n1', 'tok', {}).store.cut(true).changes].length).toBeGreaterThan(MEMBERS.length)
+    expect([...bootstrap(MEMBERS, 'n1', 'tok', {}).store.captureCheckpoint(true).changes].length).toBeGreaterThan(
+      MEMBERS.length,
+    )
   })
 
   test('does not know a member that is not named', () => {

@@ -23,7 +23,7 @@ function makeWriter() {
     compact: (index: number) => ({ index, term: 1, stampMs: 0, membership }),
   }
   const writer = new TurnWriter({ raft, store, members, keeper, flusher, checkpoints, steps: new IndexSteps() }, 1)
-  store.cut()
+  store.captureCheckpoint()
   const apply = (count: number): DiskWrite | undefined => {
     const committed = Array.from({ length: count }, (_, at) => makeEntry(store.appliedIndex + 1 + at, 1))
     for (const entry of committed) {
@@ -84,7 +84,7 @@ describe('the log', () => {
     const { apply, writer, raft } = makeWriter()
     apply(10)?.checkpoint?.ended(false)
     const whole = apply(3)
-    expect([whole?.facts, whole?.checkpoint?.isWhole]).toEqual([{}, true])
+    expect([whole?.facts, whole?.checkpoint?.isFull]).toEqual([{}, true])
     raft.heldIndex = 2
     whole?.checkpoint?.ended(true)
     expect(writer.build(undefined)?.facts.logStart?.index).toBe(14)

@@ -26,7 +26,7 @@ const ALLOW = (done) => done(undefined)
 
 function makeChanges({ others, unstarted = [], learners = [], isStrict = true, answer = { ok: true } }: Setup) {
   const store = new StateMachine()
-  store.found(
+  store.addInitialMembers(
     [ME, ...Object.keys(others)].map((id) => {
       const name = unstarted.includes(id) ? '' : id
       return { kind: 'putMember', id, peerUrls: [`http://${id}:1`], name, clientUrls: undefined }

@@ -8,7 +8,7 @@ import type { MemberState } from '../../../src/replica/disk.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import type { Member } from '../../../src/server/running.ts'
 import { startMember } from '../../../src/server/start/start-member.ts'
-import type { Change } from '../../../src/store/tree/changed.ts'
+import type { NodeChange } from '../../../src/store/tree/changed-nodes.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { scratchDir } from '../../support/scratch.ts'
@@ -158,8 +158,8 @@ test('equal members raise no alarm, one whose disk was changed does, and its lea
 async function change(folder: string, path: string, value: string): Promise<void> {
   const disk = await Database.open(folder)
   const { raft, store } = (await disk.load()) as MemberState
-  const cut = store.cut(true)
-  const changes = Array.from(cut.changes, ([key, node]): Change => {
+  const cut = store.captureCheckpoint(true)
+  const changes = Array.from(cut.changes, ([key, node]): NodeChange => {
     return [key, key === path && node !== undefined ? { ...node, value } : node]
   })
   const generation = await disk.stage(true).finish({ ...cut, changes, membership: raft.membership })

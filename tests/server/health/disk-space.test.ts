@@ -129,7 +129,7 @@ test('tables that are written anew before the old ones go are no shortage', asyn
 function watchSmallDisk() {
   const rig = new StoreRig()
   for (let at = 0; at < 10; at++) rig.do(command.set(`/${at}`, 'x'.repeat(MIB)))
-  rig.store.cut().saved()
+  rig.store.captureCheckpoint().saved()
   const disk = {
     freeMib: 40,
     writtenBytes: 0,

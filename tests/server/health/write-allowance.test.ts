@@ -67,7 +67,7 @@ test.for([
 test('a refresh costs a checkpoint the whole value, and a delete only its event', () => {
   const rig = new StoreRig()
   for (const key of ['/a', '/b']) rig.do(command.set(key, 'x'.repeat(MIB)))
-  rig.store.cut().saved()
+  rig.store.captureCheckpoint().saved()
   const estimateMib = () => {
     const { rowBytes, eventBytes } = estimateUnsaved(rig.store, 64 * MIB)
     return [rowBytes, eventBytes, rig.store.tree.removedBytes].map((bytes) => Math.round(bytes / MIB))
@@ -82,7 +82,7 @@ test('many deletes in one directory cost a checkpoint little more than their pat
   const rig = new StoreRig()
   const keys = Array.from({ length: 1000 }, (_, at) => `/dir/${at}`)
   for (const key of keys) rig.do(command.set(key))
-  rig.store.cut().saved()
+  rig.store.captureCheckpoint().saved()
   for (const key of keys) rig.do(command.remove(key))
   expect(estimateUnsaved(rig.store, MIB).rowBytes).toBeLessThan(20 * keys.length)
 })

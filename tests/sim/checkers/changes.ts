@@ -5,7 +5,7 @@
 import type { MemberId } from '../../../src/raft/types.ts'
 import type { MemberAnswer } from '../../../src/replica/membership/member-changes.ts'
 import type { MemberRequest } from '../../../src/replica/membership/member-entry.ts'
-import type { MemberList } from '../../../src/store/tree/members.ts'
+import type { StoredMemberList } from '../../../src/store/tree/members.ts'
 import { wrong } from '../failure.ts'
 
 /** A change that somebody asked for. */
@@ -23,7 +23,7 @@ export class ChangesChecker {
     return asked
   }
 
-  answered(asked: AskedChange, answer: MemberAnswer, members: MemberList): void {
+  answered(asked: AskedChange, answer: MemberAnswer, members: StoredMemberList): void {
     const { request } = asked
     const what = `the change ${JSON.stringify(request)}`
     if (asked.answer !== undefined) throw wrong(`${what} was answered twice`)
@@ -58,7 +58,7 @@ export class ChangesChecker {
     return this.#all.filter(({ request }) => request.kind === kind && request.id === id).length
   }
 
-  #isMade({ request }: AskedChange, members: MemberList): boolean {
+  #isMade({ request }: AskedChange, members: StoredMemberList): boolean {
     if (members.isRemoved(request.id)) return true
     if (request.kind === 'remove') return false
     const urls = members.get(request.id)?.peerURLs

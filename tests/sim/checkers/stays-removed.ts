@@ -1,9 +1,13 @@
 /** A member that an operator has removed comes back only when an operator adds it. */
-import type { MemberList } from '../../../src/store/tree/members.ts'
+import type { StoredMemberList } from '../../../src/store/tree/members.ts'
 import { wrong } from '../failure.ts'
 
 /** @param isAt whether peer URLs are those of the machine whose member `id` was. */
-export function checkStaysRemoved(members: MemberList, id: string, isAt: (urls: readonly string[]) => boolean): void {
+export function checkStaysRemoved(
+  members: StoredMemberList,
+  id: string,
+  isAt: (urls: readonly string[]) => boolean,
+): void {
   const returned = members.isRemoved(id) ? members.list().find(({ peerURLs }) => isAt(peerURLs)) : undefined
   if (returned !== undefined) throw wrong(`member ${id} was removed, and is back as ${returned.id}`)
 }

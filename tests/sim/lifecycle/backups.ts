@@ -17,7 +17,7 @@ export interface Backup {
 export async function takeBackup(machine: Machine, digest: string): Promise<Backup> {
   const disk = await new MemoryFiles().copyFrom(machine.disk.files).open()
   const store = (await disk.load())?.store ?? new StateMachine()
-  return { chunks: await Array.fromAsync(sendState(store.image(), disk, async () => {})), digest }
+  return { chunks: await Array.fromAsync(sendState(store.captureImage(), disk, async () => {})), digest }
 }
 
 /** Replaces the disk of `machine`. Returns the keys of the backup. */

@@ -1,7 +1,7 @@
 /** Digests at an awaited index, and where two trees part. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { Landmarks } from '../../../src/store/checksums/landmarks.ts'
+import { ChecksumSamples } from '../../../src/store/checksums/checksum-samples.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 import { SavedStore } from '../../support/saved-store.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
@@ -84,22 +84,22 @@ test('a large directory has one digest, in whatever order its keys came', async 
 describe('where trees part', () => {
   test('is the very key in a small tree, and few keys in a large one', () => {
     const keys = keysOf(5000)
-    const landmarks = (rig: StoreRig): Landmarks => {
-      const made = new Landmarks()
+    const landmarks = (rig: StoreRig): ChecksumSamples => {
+      const made = new ChecksumSamples()
       expect(finish(rig.store.digestSteps(made))).toBe(rig.store.digest())
       return made
     }
     const few = keys.slice(0, 20)
     const odd = treeOf(few, (key) => (key === few[7] ? 'y' : 'x'))
-    expect(landmarks(treeOf(few)).partingFrom(landmarks(odd))).toEqual({ after: few[6], upTo: few[7] })
-    expect(landmarks(treeOf(few.slice(0, 9))).partingFrom(landmarks(treeOf(few)))).toEqual({
+    expect(landmarks(treeOf(few)).findDivergence(landmarks(odd))).toEqual({ after: few[6], upTo: few[7] })
+    expect(landmarks(treeOf(few.slice(0, 9))).findDivergence(landmarks(treeOf(few)))).toEqual({
       after: few[8],
       upTo: undefined,
     })
 
     const all = landmarks(treeOf(keys))
     expect([all.spacing, all.sums.length]).toEqual([8, 625])
-    const parting = all.partingFrom(landmarks(treeOf(keys, (key) => (key === keys[4003] ? 'y' : 'x'))))
+    const parting = all.findDivergence(landmarks(treeOf(keys, (key) => (key === keys[4003] ? 'y' : 'x'))))
     expect(parting).toEqual({ after: keys[3999], upTo: keys[4007] })
   })
 
@@ -107,12 +107,12 @@ describe('where trees part', () => {
     const keys = keysOf(2100)
     fc.assert(
       fc.property(fc.nat({ max: 2099 }), fc.nat({ max: 2099 }), fc.nat({ max: 2099 }), (one, other, odd) => {
-        const sumsOf = (count: number, oddAt: number): Landmarks => {
-          const made = new Landmarks()
+        const sumsOf = (count: number, oddAt: number): ChecksumSamples => {
+          const made = new ChecksumSamples()
           for (let at = 0; at < count; at += 1) made.add(at === oddAt ? 'odd' : String(at), at + 1, keys[at] as string)
           return made
         }
-        const { after = '', upTo = '~' } = sumsOf(one, -1).partingFrom(sumsOf(other, odd))
+        const { after = '', upTo = '~' } = sumsOf(one, -1).findDivergence(sumsOf(other, odd))
         const first = Math.min(one, other, odd)
         expect(after < (keys[first] as string)).toBe(true)
         if (first < one) expect(upTo >= (keys[first] as string)).toBe(true)
@@ -123,7 +123,7 @@ describe('where trees part', () => {
 
 test('long values are hashed a few at a time, and give the digest and landmarks of 1.3.0', () => {
   const { store } = treeOf(keysOf(1500), (key) => (key.endsWith('0') ? 'x'.repeat(100_000) : key))
-  const landmarks = new Landmarks()
+  const landmarks = new ChecksumSamples()
   const steps = store.digestSteps(landmarks)
   let count = 0
   let next = steps.next()

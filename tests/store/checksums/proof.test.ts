@@ -3,15 +3,15 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { writeSnapshot } from '../../../src/disk/backup/format.ts'
 import { ByteWriter } from '../../../src/store/bytes.ts'
-import { Proof } from '../../../src/store/checksums/proof.ts'
-import { encodeNode, proveRow } from '../../../src/store/saving/rows.ts'
+import { TreeChecksum } from '../../../src/store/checksums/tree-checksum.ts'
+import { addRowToChecksum, encodeNode } from '../../../src/store/saving/rows.ts'
 import { makeFile, type Node } from '../../../src/store/tree/node.ts'
 import { chunksOf, received, SavedStore } from '../../support/saved-store.ts'
 import { anyStep } from '../../support/store-arbitraries.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
 
-function proofOf(nodes: readonly Node[]): Proof {
-  const proof = new Proof()
+function proofOf(nodes: readonly Node[]): TreeChecksum {
+  const proof = new TreeChecksum()
   for (const node of nodes) proof.add(node)
   return proof
 }
@@ -55,12 +55,12 @@ test('the proof that a tree keeps is that of its nodes and of their rows, whatev
         if (step.kind === 'command') rig.apply(step.command)
         else if (step.kind === 'expire') rig.expireAt(rig.clockMs + step.elapsedMs)
       }
-      const image = rig.store.image()
+      const image = rig.store.captureImage()
       const nodes = Array.from(image.nodes, ([, node]) => node as Node)
-      const ofRows = new Proof()
+      const ofRows = new TreeChecksum()
       const writer = new ByteWriter()
-      for (const node of nodes) proveRow(ofRows, encodeNode(writer, node), 0)
-      expect([proofOf(nodes).data, ofRows.data]).toEqual([image.proof, image.proof])
+      for (const node of nodes) addRowToChecksum(ofRows, encodeNode(writer, node), 0)
+      expect([proofOf(nodes).data, ofRows.data]).toEqual([image.checksum, image.checksum])
     }),
   )
 })
@@ -91,11 +91,11 @@ describe('a checkpoint is refused when a row with a good checksum', () => {
 })
 
 describe.each([
-  ['has lost a node', (directory: Node) => directory.children?.unhang('a')],
-  ['has a node too many', (directory: Node) => directory.children?.hang('c', makeFile('/d/c', 'v', 2, 2, 0, 0))],
+  ['has lost a node', (directory: Node) => directory.children?.delete('a')],
+  ['has a node too many', (directory: Node) => directory.children?.set('c', makeFile('/d/c', 'v', 2, 2, 0, 0))],
   [
     'has another version of a node',
-    (directory: Node) => directory.children?.hang('a', makeFile('/d/a', 'v', 1, 2, 0, 0)),
+    (directory: Node) => directory.children?.set('a', makeFile('/d/a', 'v', 1, 2, 0, 0)),
   ],
 ])('of a tree that %s', (_, spoil) => {
   function spoiled(): AsyncIterable<Buffer> {

@@ -9,8 +9,8 @@ import { ByteReader, ByteWriter } from '../../../src/store/bytes.ts'
 import type { Command } from '../../../src/store/commands/command.ts'
 import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'
 import { COMMANDS, isFenced } from '../../../src/store/commands/command-table.ts'
-import { packed } from '../../../src/store/commands/encodings.ts'
-import { Level } from '../../../src/store/commands/level.ts'
+import { msgpackEncoding } from '../../../src/store/commands/encodings.ts'
+import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
 import { cases } from '../../support/search.ts'
 
 const path = fc.string({ unit: 'grapheme', maxLength: 12 }).map((text) => `/${text}`)
@@ -82,7 +82,7 @@ test('a fence survives encoding, with or without a byline', () => {
       const fenced =
         plain.kind === 'renew' ? { renewals: plain.renewals.map((each) => ({ ...each, fence })) } : { fence }
       const command = { ...plain, ...fenced, by }
-      expect(decodeCommand(encodeCommand(command, Level.fences))).toEqual(command)
+      expect(decodeCommand(encodeCommand(command, FeatureLevel.fences))).toEqual(command)
     }),
   )
 })
@@ -91,8 +91,8 @@ test('the encoding for new kinds carries all sorts of fields', () => {
   fc.assert(
     fc.property(anyCommand, (command) => {
       const writer = new ByteWriter()
-      packed(command.kind).write(writer, command)
-      expect(packed(command.kind).read(new ByteReader(writer.finish()))).toEqual(command)
+      msgpackEncoding(command.kind).write(writer, command)
+      expect(msgpackEncoding(command.kind).read(new ByteReader(writer.finish()))).toEqual(command)
     }),
   )
 })
@@ -106,7 +106,7 @@ test('released bytes stay as they are', () => {
 })
 
 test('a kind that no release knows has a level that no release has', () => {
-  const known = Object.keys(COMMANDS).filter((kind) => COMMANDS[kind].level <= Level.transactions)
+  const known = Object.keys(COMMANDS).filter((kind) => COMMANDS[kind].level <= FeatureLevel.transactions)
   expect(known).toEqual(RELEASED.map(({ command }) => command.kind))
 })
 

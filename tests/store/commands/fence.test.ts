@@ -1,11 +1,11 @@
 /** The store applies a write only if the records that authorized it are unchanged. */
 import { expect, test } from 'vitest'
 import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'
-import { Level } from '../../../src/store/commands/level.ts'
+import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
 import { AuthRig } from '../../support/auth-rig.ts'
 import { command, ttl } from '../../support/store-rig.ts'
 
-function start(level: number = Level.fences) {
+function start(level: number = FeatureLevel.fences) {
   const auth = new AuthRig()
   const { store } = auth.rig
   auth.rig.do({ kind: 'raiseLevel', to: level })
@@ -38,13 +38,13 @@ test.for([
 
 test('a write is refused if its proposer had not yet applied the level of fences', () => {
   const { fence, apply } = start()
-  expect(apply({ ...command.set('/k'), fence }, Level.access)).toMatchObject({ ok: false, code: 110 })
+  expect(apply({ ...command.set('/k'), fence }, FeatureLevel.access)).toMatchObject({ ok: false, code: 110 })
 })
 
 test('below that level a write has the bytes and the outcome that it has in 1.3.0', () => {
-  const { auth, fence, apply } = start(Level.access)
+  const { auth, fence, apply } = start(FeatureLevel.access)
   auth.user('ann', [])
-  expect(encodeCommand({ ...command.set('/k'), fence }, Level.access)).toEqual(encodeCommand(command.set('/k')))
+  expect(encodeCommand({ ...command.set('/k'), fence }, FeatureLevel.access)).toEqual(encodeCommand(command.set('/k')))
   expect(apply({ ...command.set('/k'), fence }).ok).toBe(true)
 })
 

@@ -53,25 +53,25 @@ describe('the window', () => {
 
   test('has the room of blocks that hold nothing wanted, and counts one that is partly wanted', () => {
     const window = new EventWindow(250)
-    window.note(1, 10, 100)
-    window.note(11, 20, 100)
+    window.addExisting(1, 10, 100)
+    window.addExisting(11, 20, 100)
     expect(window.trim(10)).toBe(10)
-    window.note(21, 30, 100)
+    window.addExisting(21, 30, 100)
     expect(window.trim(15)).toBe(15)
-    window.note(31, 40, 100)
+    window.addExisting(31, 40, 100)
     expect(window.trim(15)).toBe(20)
   })
 
   test('keeps the newest block however large it is', () => {
     const window = new EventWindow(10)
-    window.note(1, 1, 1000)
-    window.note(2, 2, 1000)
+    window.addExisting(1, 1, 1000)
+    window.addExisting(2, 2, 1000)
     expect(window.trim(0)).toBe(1)
   })
 
   test('takes blocks in order only', () => {
     const window = new EventWindow(1000)
-    window.note(1, 5, 1)
-    expect(() => window.note(5, 6, 1)).toThrow('follow each other')
+    window.addExisting(1, 5, 1)
+    expect(() => window.addExisting(5, 6, 1)).toThrow('follow each other')
   })
 })

@@ -26,7 +26,7 @@ describe('by count', () => {
       const rig = rigWith({ eventsMax: 1000 })
       for (let at = 1; at <= 2500; at += 1) {
         rig.do(command.set(`/k${at % 10}`, 'v'))
-        if (at % turn === 0) rig.store.cut().saved()
+        if (at % turn === 0) rig.store.captureCheckpoint().saved()
         expect(oldest(rig)).toBe(Math.max(1, at - 999))
       }
     }
@@ -75,7 +75,7 @@ describe('by bytes', () => {
   test('the newest block stays however large it is', () => {
     const rig = rigWith({ eventsBytesMax: 10 })
     rig.do(command.set('/k', 'v'.repeat(1000)))
-    rig.store.cut().saved()
+    rig.store.captureCheckpoint().saved()
     expect(oldest(rig)).toBe(1)
   })
 
@@ -93,11 +93,11 @@ describe('in memory', () => {
   test('is bounded by count and by bytes once the disk has them', () => {
     const rig = rigWith({ memoryEventsMax: 50, memoryBytesMax: 20_000 })
     for (let at = 0; at < 500; at += 1) rig.do(command.create(`/a${at}`, 'v'))
-    rig.store.cut().saved()
+    rig.store.captureCheckpoint().saved()
     expect(rig.store.history.memoryLength).toBe(50)
     expect(rig.store.history.memoryFrom).toBe(451)
     for (let at = 0; at < 500; at += 1) rig.do(command.create(`/b${at}`, 'v'.repeat(2000)))
-    rig.store.cut().saved()
+    rig.store.captureCheckpoint().saved()
     expect(rig.store.history.memoryLength).toBeLessThanOrEqual(8)
     expect(rig.store.history.memoryLength).toBeGreaterThanOrEqual(7)
     expect(rig.store.history.length).toBe(1000)
@@ -106,12 +106,12 @@ describe('in memory', () => {
   test('keeps what the disk does not have yet, also when a cut has taken it', () => {
     const rig = rigWith({ memoryEventsMax: 10 })
     for (let at = 0; at < 100; at += 1) rig.do(command.set('/k', 'v'))
-    const cut = rig.store.cut()
+    const cut = rig.store.captureCheckpoint()
     for (let at = 0; at < 30; at += 1) rig.do(command.set('/k', 'v'))
     expect(rig.store.history.memoryLength).toBe(130)
     cut.saved()
     expect(rig.store.history.memoryLength).toBe(30)
-    rig.store.cut().saved()
+    rig.store.captureCheckpoint().saved()
     expect(rig.store.history.memoryLength).toBe(10)
   })
 })

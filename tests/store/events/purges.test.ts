@@ -1,7 +1,7 @@
 /** Between a purge and the checkpoint that rewrites the past, no reader sees what was purged. */
 import { expect, test } from 'vitest'
 import { readPast } from '../../../src/replica/requests/past.ts'
-import { Level } from '../../../src/store/commands/level.ts'
+import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
 import { sendState } from '../../../src/store/saving/snapshot.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
 
@@ -10,10 +10,10 @@ const by = { timeMs: 1, author: 'ann' }
 test('events in memory and on the disk are left out for people and for snapshots, and neighbours stay', async () => {
   const rig = new StoreRig()
   const { store } = rig
-  rig.apply({ kind: 'raiseLevel', to: Level.access })
+  rig.apply({ kind: 'raiseLevel', to: FeatureLevel.access })
   const set = (key, value) => rig.do({ ...command.set(key, value), by })
   const onDisk = [set('/a/b', 'SECRET'), set('/a-b', 'neighbour')]
-  store.cut().saved()
+  store.captureCheckpoint().saved()
   set('/a/b', 'SECRET too')
   set('/a/b', 'present')
   rig.do({ kind: 'purge', key: '/a' })
@@ -25,11 +25,11 @@ test('events in memory and on the disk are left out for people and for snapshots
   }
   const past = await Array.fromAsync(readPast(store, { holdHistory: () => history }, Number.POSITIVE_INFINITY))
   expect(past.flat().map(({ node }) => node.value)).toEqual(['later', 'neighbour'])
-  const snapshot = Buffer.concat(await Array.fromAsync(sendState(store.image(), history, async () => {})))
+  const snapshot = Buffer.concat(await Array.fromAsync(sendState(store.captureImage(), history, async () => {})))
   expect(['SECRET', 'present', 'ann'].map((text) => snapshot.includes(text))).toEqual([false, true, true])
 
-  const cut = store.cut()
-  expect([cut.passed, cut.purges.length, store.purges.length]).toEqual([[], 1, 1])
+  const cut = store.captureCheckpoint()
+  expect([cut.retainedEvents, cut.purges.length, store.purges.length]).toEqual([[], 1, 1])
   cut.saved()
   expect(store.purges).toEqual([])
 })

@@ -2,23 +2,29 @@
 import { expect, test } from 'vitest'
 import { ByteWriter } from '../../../src/store/bytes.ts'
 import { encodeEvents, eventKey } from '../../../src/store/events/event-rows.ts'
-import { Intake } from '../../../src/store/saving/intake.ts'
-import { encodeMarks, encodeNode, MARKS_KEY, nodeKey, type StateRow } from '../../../src/store/saving/rows.ts'
+import { RowImporter } from '../../../src/store/saving/row-importer.ts'
+import {
+  encodeNode,
+  encodeStateMetadata,
+  nodeKey,
+  STATE_METADATA_KEY,
+  type StateRow,
+} from '../../../src/store/saving/rows.ts'
 import type { Node } from '../../../src/store/tree/node.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
 
 function rowsOf({ store }: StoreRig): { readonly marks: StateRow; readonly nodes: StateRow[] } {
   const writer = new ByteWriter()
-  const { marks, nodes } = store.image()
+  const { marks, nodes } = store.captureImage()
   return {
-    marks: [MARKS_KEY, encodeMarks(writer, marks)],
+    marks: [STATE_METADATA_KEY, encodeStateMetadata(writer, marks)],
     nodes: Array.from(nodes, ([path, node]) => [nodeKey(writer, path), encodeNode(writer, node as Node)]),
   }
 }
 
 async function takeIn(rows: readonly StateRow[]) {
   const batches: (readonly StateRow[])[] = []
-  const intake = new Intake({ add: async (batch) => void batches.push(batch) }, {})
+  const intake = new RowImporter({ add: async (batch) => void batches.push(batch) }, {})
   for (const [key, value] of rows) if (intake.add(key, value)) await intake.flush()
   return { store: await intake.finish(), batches, bytes: intake.bytes }
 }
@@ -31,7 +37,11 @@ test('the store gets every row, and the disk every row but the marks', async () 
   const { store, batches, bytes } = await takeIn([marks, past, ...nodes])
   expect(batches).toEqual([[past, ...nodes]])
   expect([store.digest(), store.history.inMemory(), bytes]).toEqual([rig.store.digest(), events, rig.store.tree.bytes])
-  expect(store.cut()).toMatchObject({ marks: rig.store.marks, proof: rig.store.tree.proof.data, blocks: [] })
+  expect(store.captureCheckpoint()).toMatchObject({
+    marks: rig.store.marks,
+    checksum: rig.store.tree.checksum.data,
+    blocks: [],
+  })
 })
 
 test.each([

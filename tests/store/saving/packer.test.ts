@@ -10,7 +10,13 @@ import { PACKING_BOUNDS, Packer, type PackingBounds } from '../../../src/store/s
 import { Rebuilder } from '../../../src/store/saving/rebuild.ts'
 import { DELETED, RowBlock } from '../../../src/store/saving/row-block.ts'
 import * as rowFormat from '../../../src/store/saving/rows.ts'
-import { encodeMarks, encodeNode, MARKS_KEY, nodeKey, type Row } from '../../../src/store/saving/rows.ts'
+import {
+  encodeNode,
+  encodeStateMetadata,
+  nodeKey,
+  type Row,
+  STATE_METADATA_KEY,
+} from '../../../src/store/saving/rows.ts'
 import type { StateMachine } from '../../../src/store/state-machine.ts'
 import { takeListing } from '../../../src/store/tree/listing.ts'
 import { makeFile, type Node } from '../../../src/store/tree/node.ts'
@@ -36,12 +42,12 @@ function rebuild(rows: readonly Row[], bounds?: PackingBounds): StateMachine {
 /** What has changed since the last cut, with the marks. */
 function cutRows(store: StateMachine): Row[] {
   const writer = new ByteWriter()
-  const { marks, changes } = store.cut()
+  const { marks, changes } = store.captureCheckpoint()
   const rows = Array.from(changes, ([path, node]): Row => {
     const key = nodeKey(writer, path)
     return node === undefined ? { type: 'del', key } : { type: 'put', key, value: encodeNode(writer, node) }
   })
-  return [...rows, { type: 'put', key: MARKS_KEY, value: encodeMarks(writer, marks) }]
+  return [...rows, { type: 'put', key: STATE_METADATA_KEY, value: encodeStateMetadata(writer, marks) }]
 }
 
 function rowsOf(names: readonly string[]): Row[] {
@@ -116,8 +122,8 @@ test('the directories above know the newest index of files that are still packed
 
 test('a packed file that is replaced or taken away without a look does not come back', () => {
   const children = rebuild(rowsOf(['0', '1', '2']), ROOMY).tree.find('/d')?.children
-  children?.hang('1', makeFile('/d/1', 'new', 9, 9, 0, 0))
-  children?.unhang('2')
+  children?.set('1', makeFile('/d/1', 'new', 9, 9, 0, 0))
+  children?.delete('2')
   expect(children?.visible().map(({ value }) => value)).toEqual(['0', 'new'])
 })
 

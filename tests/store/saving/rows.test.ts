@@ -7,19 +7,19 @@ import {
   decodeEventRuns,
   decodeEvents,
   encodeEvents,
-  eventHeadBytes,
+  eventHeaderBytes,
   eventKey,
   indexOfEventKey,
 } from '../../../src/store/events/event-rows.ts'
 import { NumberQueue } from '../../../src/store/events/number-queue.ts'
 import {
-  decodeMarks,
   decodeNode,
-  encodeMarks,
+  decodeStateMetadata,
   encodeNode,
-  type Marks,
+  encodeStateMetadata,
   nodeKey,
   pathOfKey,
+  type StateMetadata,
   zeroCounters,
 } from '../../../src/store/saving/rows.ts'
 import { Children } from '../../../src/store/tree/children.ts'
@@ -68,7 +68,7 @@ describe('nodes', () => {
 })
 
 describe('marks', () => {
-  const marks: Marks = {
+  const marks: StateMetadata = {
     appliedIndex: 12,
     appliedTerm: 3,
     stampMs: 4567,
@@ -78,13 +78,13 @@ describe('marks', () => {
   }
 
   test('come back as they were', () => {
-    expect(decodeMarks(encodeMarks(new ByteWriter(), marks))).toEqual(marks)
+    expect(decodeStateMetadata(encodeStateMetadata(new ByteWriter(), marks))).toEqual(marks)
   })
 
   test('of a newer version are refused as such', () => {
-    const value = Buffer.from(encodeMarks(new ByteWriter(), marks))
+    const value = Buffer.from(encodeStateMetadata(new ByteWriter(), marks))
     value[0] = 2
-    expect(() => decodeMarks(value)).toThrow(expect.objectContaining({ code: 'MUSTER_DATA_FORMAT_NEWER' }))
+    expect(() => decodeStateMetadata(value)).toThrow(expect.objectContaining({ code: 'MUSTER_DATA_FORMAT_NEWER' }))
   })
 })
 
@@ -125,7 +125,7 @@ describe('events', () => {
         })
         const value = encodeEvents(new ByteWriter(), events)
         expect(decodeEvents(value)).toEqual(events)
-        const runs = decodeEventRuns(value.subarray(0, eventHeadBytes(value)))
+        const runs = decodeEventRuns(value.subarray(0, eventHeaderBytes(value)))
         const indexes = runs.flatMap(([first, last]) => Array.from({ length: last - first + 1 }, (_, n) => first + n))
         expect(indexes).toEqual(events.map((one) => one.index))
       }),

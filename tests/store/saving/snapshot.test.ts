@@ -38,14 +38,14 @@ describe('sending', () => {
     const chunks = chunksOf(rig.store)
     rig.do(command.set('/k/1/1', 'new'))
     rig.do(command.remove('/k', { recursive: true }))
-    rig.store.cut().saved()
+    rig.store.captureCheckpoint().saved()
     expect((await received(chunks)).digest()).toBe(digest)
   })
 
   test('lets others have the loop after each chunk', async () => {
     const { rig, chunks } = await source(some)
     let pauses = 0
-    await received(sendState(rig.store.image(), new SavedStore(), async () => void pauses++))
+    await received(sendState(rig.store.captureImage(), new SavedStore(), async () => void pauses++))
     expect(pauses).toBeGreaterThan(chunks.length / 3)
   })
 

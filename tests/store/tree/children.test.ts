@@ -1,8 +1,8 @@
 /** A directory's children behave as a Map by name does, also where the hashes of names collide. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Changed } from '../../../src/store/tree/changed.ts'
-import { Children, hashName, seedNames } from '../../../src/store/tree/children.ts'
+import { ChangedNodes } from '../../../src/store/tree/changed-nodes.ts'
+import { Children, hashName, seedNameHashes } from '../../../src/store/tree/children.ts'
 import { makeFile, type Node } from '../../../src/store/tree/node.ts'
 
 /** Two names of one length with the same hash. */
@@ -25,18 +25,18 @@ test('any order of hanging and unhanging leaves what it leaves in a Map, in the 
   const steps = fc.array(fc.tuple(fc.constantFrom(...names), fc.boolean()), { minLength: 30, maxLength: 60 })
   fc.assert(
     fc.property(steps, (all) => {
-      seedNames(0)
+      seedNameHashes(0)
       const children = new Children()
       const model = new Map<string, Node>()
       for (const [index, [name, hangs]] of all.entries()) {
         // Another member may start in the same process at any time.
-        seedNames(index)
+        seedNameHashes(index)
         const node = makeFile(`/d/${name}`, 'v', index, index, 0, 0)
         if (hangs) {
-          children.hang(name, node)
+          children.set(name, node)
           model.set(name, node)
         } else {
-          children.unhang(name)
+          children.delete(name)
           model.delete(name)
         }
         expect(names.filter((each) => children.get(each) !== model.get(each))).toEqual([])
@@ -51,7 +51,7 @@ test('any order of hanging and unhanging leaves what it leaves in a Map, in the 
 test('changed paths whose hashes collide each get their row, with their last node', () => {
   const [one = '', other = ''] = collidingNames()
   const node = makeFile(one, 'v', 1, 1, 0, 0)
-  const changed = new Changed()
+  const changed = new ChangedNodes()
   changed.set(one, undefined)
   changed.set(other, node)
   changed.set(one, node)

@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Event } from '../../../src/store/events/event.ts'
 import type { StateMachine } from '../../../src/store/state-machine.ts'
-import { type Listing, sortListing, takeListing } from '../../../src/store/tree/listing.ts'
+import { type DirectoryListing, sortListing, takeListing } from '../../../src/store/tree/listing.ts'
 import { type Node, viewNode } from '../../../src/store/tree/node.ts'
 import { NaiveStore } from '../../support/naive-store.ts'
 import { cases } from '../../support/search.ts'
@@ -38,7 +38,7 @@ function eventsOf(store: StateMachine): Event[] {
   }
 }
 
-function shown(listing: Listing): string[] {
+function shown(listing: DirectoryListing): string[] {
   return listing.nodes.flatMap((node) => [
     node.key,
     ...shown(listing.below?.get(node) ?? { nodes: [], below: undefined }),

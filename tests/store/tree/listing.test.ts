@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { compareUtf8, type Listing, sortListing, takeListing } from '../../../src/store/tree/listing.ts'
+import { compareUtf8, type DirectoryListing, sortListing, takeListing } from '../../../src/store/tree/listing.ts'
 import type { Node } from '../../../src/store/tree/node.ts'
 import { cases } from '../../support/search.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
@@ -20,14 +20,14 @@ function directory(rig: StoreRig, path: string): Node {
   return rig.store.tree.find(path) as Node
 }
 
-function keysOf(listing: Listing): string[] {
+function keysOf(listing: DirectoryListing): string[] {
   return listing.nodes.flatMap((node) => {
     const below = listing.below?.get(node)
     return [node.key, ...(below === undefined ? [] : keysOf(below))]
   })
 }
 
-function sorted(listing: Listing): string[] {
+function sorted(listing: DirectoryListing): string[] {
   for (const _ of sortListing(listing));
   return keysOf(listing)
 }

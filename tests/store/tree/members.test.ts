@@ -61,7 +61,7 @@ test('a removed member is gone for good, and its id is remembered', () => {
 
 test('a cluster is founded with the same members on each, before any entry', () => {
   const rig = new StoreRig()
-  rig.store.found([
+  rig.store.addInitialMembers([
     { kind: 'putMember', id: 'b', peerUrls: ['http://b'], name: 'b', clientUrls: undefined },
     { kind: 'putMember', id: 'a', peerUrls: ['http://a'], name: 'a', clientUrls: undefined },
   ])

@@ -1,10 +1,10 @@
 /** Pieces of work: in order, a bounded amount in each pass. */
 import { expect, test } from 'vitest'
-import { Passes } from '../../../src/store/watches/passes.ts'
+import { TimeSlicedQueue } from '../../../src/store/watches/time-sliced-queue.ts'
 
-function makePasses(): { readonly passes: Passes; readonly planned: (() => void)[] } {
+function makePasses(): { readonly passes: TimeSlicedQueue; readonly planned: (() => void)[] } {
   const planned: (() => void)[] = []
-  return { passes: new Passes((act) => planned.push(act)), planned }
+  return { passes: new TimeSlicedQueue((act) => planned.push(act)), planned }
 }
 
 test('pieces are done in the order in which they came, in a pass to come', () => {

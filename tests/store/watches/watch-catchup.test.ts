@@ -321,7 +321,7 @@ describe('events on disk only', () => {
   test('cannot be looked back to without a reader', () => {
     const rig = new StoreRig({ history: limits({ memoryEventsMax: 5 }) })
     for (let at = 1; at <= 20; at += 1) rig.do(set('/a', String(at)))
-    rig.store.cut().saved()
+    rig.store.captureCheckpoint().saved()
     expect(record(rig, '/a', { since: 15 }).answer).toMatchObject({ kind: 'cleared', oldest: 16 })
   })
 })

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { makeEvent } from '../../../src/store/events/event.ts'
-import { History } from '../../../src/store/events/history.ts'
+import { EventHistory } from '../../../src/store/events/history.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../../src/store/options.ts'
 import { Children } from '../../../src/store/tree/children.ts'
 import { Keyspace } from '../../../src/store/tree/keyspace.ts'
@@ -155,12 +155,12 @@ describe('removing a directory', () => {
 
   test('finds watchers at any depth', () => {
     const depth = 100_000
-    const history = new History(HISTORY_LIMITS_DEFAULT, 0)
+    const history = new EventHistory(HISTORY_LIMITS_DEFAULT, 0)
     const hub = new WatchHub({ storeIndex: 1, history, tree: new Keyspace() }, {})
     let removed = makeFile('/a', 'v', 1, 1, 0, 0)
     for (let level = 0; level < depth; level += 1) {
       const children = new Children<Node>()
-      children.hang('a', removed)
+      children.set('a', removed)
       removed = makeDirectory(level + 1 < depth ? '/a' : '/d', 1, 0, 0, children)
     }
     const seen: number[] = []

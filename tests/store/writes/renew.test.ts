@@ -51,10 +51,10 @@ test('what is missing or permanent stays as it is, and takes no store index', ()
 
 test('renewals do not count toward the next checkpoint by the size of their values', () => {
   const rig = filled()
-  rig.store.cut()
+  rig.store.captureCheckpoint()
   rig.do(command.renew(['/a', '/dir'], 5000))
   expect(rig.store.unsavedBytes).toBe(0)
-  expect([...rig.store.cut().changes]).toEqual([])
+  expect([...rig.store.captureCheckpoint().changes]).toEqual([])
 })
 
 test('each key that is renewed counts as an update, as its refresh did', () => {

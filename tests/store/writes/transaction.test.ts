@@ -4,9 +4,9 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Command, KeyCondition, TransactionChange } from '../../../src/store/commands/command.ts'
 import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'
-import { takeNodes } from '../../../src/store/saving/cut.ts'
+import { captureNodes } from '../../../src/store/saving/state-capture.ts'
 import { viewNode } from '../../../src/store/tree/node.ts'
-import { violationOf } from '../../../src/store/writes/conditions.ts'
+import { checkCondition } from '../../../src/store/writes/conditions.ts'
 import { chunksOf, received, SavedStore } from '../../support/saved-store.ts'
 import { cases } from '../../support/search.ts'
 import { anyCommand } from '../../support/store-arbitraries.ts'
@@ -50,7 +50,7 @@ test('it ends as its changes would one after the other, or changes nothing and n
       if (position === -1) {
         expect(whole.store.digest()).toBe(single.store.digest())
         const events = outcomes.map((one) => one?.ok && one.event)
-        expect(outcome?.ok && outcome.events?.map((event) => ({ ...event, annex: undefined }))).toEqual(events)
+        expect(outcome?.ok && outcome.events?.map((event) => ({ ...event, metadata: undefined }))).toEqual(events)
       } else {
         expect(whole.store.digest()).toBe(before)
         expect(outcome).toEqual({
@@ -150,12 +150,12 @@ describe('unchangedSince', () => {
       const saved = new SavedStore()
       await saved.save(rig.store)
       const stores = [rig.store, await saved.restore()]
-      const nodes = [...takeNodes(rig.store.tree)].filter(([key]) => key[0] === '/')
+      const nodes = [...captureNodes(rig.store.tree)].filter(([key]) => key[0] === '/')
       for (const [path, top] of nodes) {
         const below = nodes.filter(([key]) => key === path || key.startsWith(`${path}/`))
         const firstHeld = Math.max(top?.dir ? knownFrom : 0, ...below.map(([, node]) => node?.modifiedIndex ?? 0))
         for (const unchangedSince of [0, firstHeld - 1, firstHeld]) {
-          const [live, restarted] = stores.map(({ tree }) => violationOf(tree, { ...EXISTS, path, unchangedSince }))
+          const [live, restarted] = stores.map(({ tree }) => checkCondition(tree, { ...EXISTS, path, unchangedSince }))
           expect([live === undefined, restarted]).toEqual([unchangedSince === firstHeld, live])
         }
       }
@@ -175,7 +175,7 @@ describe('unchangedSince', () => {
     for (const one of [command.set('/d/a', '1'), command.set('/d/b', '1'), command.remove('/d/b')]) rig.do(one)
     rig.apply({ kind: 'raiseLevel', to: 2 })
     // A member that has restarted since knows nothing of it.
-    const { cause } = violationOf(rig.store.tree, { ...EXISTS, path: '/d', unchangedSince: 1 }) ?? {}
+    const { cause } = checkCondition(rig.store.tree, { ...EXISTS, path: '/d', unchangedSince: 1 }) ?? {}
     expect(cause).toBe('/d may have changed: removals are known from index 3 on')
   })
 
@@ -194,7 +194,7 @@ test('clients see the same tree and the same indexes at either level', () => {
   const seen = ({ store }: StoreRig) => ({
     index: store.storeIndex,
     nodes: Object.fromEntries(
-      [...takeNodes(store.tree)]
+      [...captureNodes(store.tree)]
         .filter(([key]) => key[0] === '/')
         .map(([key, node]) => [key, node && viewNode(node, 0)]),
     ),

@@ -7,9 +7,9 @@
 
 import { ErrorCode } from '../../../api.ts'
 import type { Command, Ttl } from '../../../store/commands/command.ts'
-import type { Failure } from '../../../store/commands/outcome.ts'
+import type { CommandFailure } from '../../../store/commands/outcome.ts'
 import type { Node } from '../../../store/tree/node.ts'
-import type { WatchAnswer } from '../../../store/watches/watch.ts'
+import type { WatchResult } from '../../../store/watches/watch.ts'
 import type { Denial, Permit } from '../../access/permit.ts'
 import type { Peer } from '../../clients/client-table.ts'
 import type { SharedLimit } from '../../clients/shared-limit.ts'
@@ -29,7 +29,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 export type LockAnswer =
   | { readonly kind: 'done'; readonly text: string }
   /** The store's no, or a condition of the world. */
-  | { readonly kind: 'failed'; readonly answer: Failure | Refusal | Denial }
+  | { readonly kind: 'failed'; readonly answer: CommandFailure | Refusal | Denial }
   /** The place is gone, or its time to wait is over. In words for the client. */
   | { readonly kind: 'lost'; readonly why: string }
   /** A limit of this member is reached. */
@@ -191,7 +191,7 @@ export class Locks {
   /** Resolves when something happens to one of the keys, or when waiting is over; with the reason if it cannot go on. */
   #nextChange(keys: readonly string[], stop: AbortSignal): Promise<Waited | undefined> {
     return new Promise((resolve) => {
-      const answers: WatchAnswer[] = []
+      const answers: WatchResult[] = []
       const done = (ended?: Waited): void => {
         stop.removeEventListener('abort', stopped)
         for (const answer of answers) if (answer.kind === 'registered') answer.watcher.cancel()
@@ -241,7 +241,7 @@ export class Locks {
     return found
   }
 
-  #failure(code: Failure['code'], cause: string): Failure {
+  #failure(code: CommandFailure['code'], cause: string): CommandFailure {
     return { ok: false, code, cause, storeIndex: this.#member.store.storeIndex }
   }
 

@@ -1,25 +1,23 @@
 /**
- * What is known of an event besides what the v2 API shows: when, by whom, in which transaction, and what a removed directory held.
- *
- * Owns: the shape, its bytes, and the bounds of what is kept of a directory. Leaves to others: where the bytes stand (event-rows.ts).
+ * The event data beyond the v2 API, and their encoding: time, author, transaction, and the contents of a removed directory.
  */
 import type { ByteReader, ByteWriter } from '../bytes.ts'
-import type { Byline } from '../commands/command.ts'
+import type { Authorship } from '../commands/command.ts'
 import type { Node } from '../tree/node.ts'
 
-export interface Annex extends Byline {
-  readonly transaction?: TransactionMark
-  /** Of an event that deleted a directory without a TTL, if that was within the bounds: all below it that had no TTL, parents first. */
+export interface EventMetadata extends Authorship {
+  readonly transaction?: TransactionInfo
+  /** If a directory without a TTL was deleted, its descendants without a TTL, parents first. Absent if they exceeded the limits. */
   readonly removed?: readonly RemovedNode[]
 }
 
-export interface TransactionMark {
+export interface TransactionInfo {
   /** The store indexes of its first and its last change. */
   readonly firstIndex: number
   readonly lastIndex: number
-  /** Its refreshes have an index, and no event. */
+  /** Can be less than the number of changes, because a refresh takes an index but makes no event. */
   readonly eventCount: number
-  /** Whether any of its events is (`event.ts`). They are kept or given up together. */
+  /** Whether any of its events changes a permanent key (`event.ts`). Its events are retained or dropped together. */
   readonly isLasting: boolean
   readonly note: string
 }
@@ -30,17 +28,20 @@ export interface RemovedNode {
   readonly value: string | undefined
 }
 
-/** Of all directories that one entry removes: nodes that are looked at, and characters that are kept. Beyond either, no more is kept. */
+/**
+ * Limits on the nodes scanned and the characters recorded, over all directories that one entry removes. Beyond either, no more are
+ * recorded.
+ */
 const REMOVED_NODES_MAX = 10_000
 const REMOVED_CHARS_MAX = 4 * 1024 * 1024
 
-/** Lists what the removals of one entry take away. */
+/** Collects the contents of the directories that one entry removes. */
 export class RemovedContents {
   #nodesLeft = REMOVED_NODES_MAX
   #charsLeft = REMOVED_CHARS_MAX
 
-  /** Undefined: it is too much. */
-  of(top: Node): readonly RemovedNode[] | undefined {
+  /** Returns the descendants of `top`, or undefined if the limits are exceeded. */
+  collect(top: Node): readonly RemovedNode[] | undefined {
     const removed: RemovedNode[] = []
     const pending = [top]
     for (let directory = pending.pop(); directory !== undefined; directory = pending.pop()) {
@@ -58,11 +59,11 @@ export class RemovedContents {
   }
 }
 
-/** About what an annex adds to its event, in a row or in memory. One that events share is not counted. */
-export function removedBytes(annex: Annex | undefined): number {
-  if (annex?.removed === undefined) return 0
+/** The approximate size that the list of removed nodes adds to an event, in a row or in memory. Metadata that events share is not counted. */
+export function removedBytes(metadata: EventMetadata | undefined): number {
+  if (metadata?.removed === undefined) return 0
   let bytes = 0
-  for (const { key, value } of annex.removed) bytes += 32 + key.length + (value?.length ?? 0)
+  for (const { key, value } of metadata.removed) bytes += 32 + key.length + (value?.length ?? 0)
   return bytes
 }
 
@@ -70,15 +71,19 @@ const TRANSACTION = 1
 const SAME_TRANSACTION = 2
 const REMOVED = 4
 
-/** @param before The annex of the event before it in the row. A transaction's note is written once. */
-export function writeAnnex(writer: ByteWriter, annex: Annex, before: Annex | undefined): void {
-  const { transaction, removed } = annex
-  const isSame = transaction !== undefined && transaction.firstIndex === before?.transaction?.firstIndex
+/** @param previous The metadata of the previous event in the row. The fields that a transaction's events share are written once. */
+export function writeEventMetadata(
+  writer: ByteWriter,
+  metadata: EventMetadata,
+  previous: EventMetadata | undefined,
+): void {
+  const { transaction, removed } = metadata
+  const isSame = transaction !== undefined && transaction.firstIndex === previous?.transaction?.firstIndex
   const inTransaction = isSame ? SAME_TRANSACTION : TRANSACTION
   writer.u8((transaction === undefined ? 0 : inTransaction) | (removed === undefined ? 0 : REMOVED))
   if (!isSame) {
-    writer.f64(annex.timeMs)
-    writer.string(annex.author)
+    writer.f64(metadata.timeMs)
+    writer.string(metadata.author)
   }
   if (!isSame && transaction !== undefined) {
     writer.f64(transaction.firstIndex)
@@ -96,10 +101,10 @@ export function writeAnnex(writer: ByteWriter, annex: Annex, before: Annex | und
   }
 }
 
-export function readAnnex(reader: ByteReader, before: Annex | undefined): Annex {
+export function readEventMetadata(reader: ByteReader, previous: EventMetadata | undefined): EventMetadata {
   const flags = reader.u8()
   const shared =
-    (flags & SAME_TRANSACTION) !== 0 && before !== undefined ? sharedPart(before) : readShared(reader, flags)
+    (flags & SAME_TRANSACTION) !== 0 && previous !== undefined ? sharedPart(previous) : readShared(reader, flags)
   if ((flags & REMOVED) === 0) return shared
   const removed: RemovedNode[] = []
   for (let left = reader.u32(); left > 0; left -= 1) {
@@ -108,14 +113,14 @@ export function readAnnex(reader: ByteReader, before: Annex | undefined): Annex 
   return { ...shared, removed }
 }
 
-function readShared(reader: ByteReader, flags: number): Annex {
-  const byline = { timeMs: reader.f64(), author: reader.string() }
-  if ((flags & TRANSACTION) === 0) return byline
+function readShared(reader: ByteReader, flags: number): EventMetadata {
+  const authorship = { timeMs: reader.f64(), author: reader.string() }
+  if ((flags & TRANSACTION) === 0) return authorship
   const indexes = { firstIndex: reader.f64(), lastIndex: reader.f64(), eventCount: reader.u32() }
-  return { ...byline, transaction: { ...indexes, isLasting: reader.u8() !== 0, note: reader.string() } }
+  return { ...authorship, transaction: { ...indexes, isLasting: reader.u8() !== 0, note: reader.string() } }
 }
 
-function sharedPart(annex: Annex): Annex {
-  const { removed, ...shared } = annex
-  return removed === undefined ? annex : shared
+function sharedPart(metadata: EventMetadata): EventMetadata {
+  const { removed, ...shared } = metadata
+  return removed === undefined ? metadata : shared
 }

@@ -1,7 +1,6 @@
 /**
- * A state that arrives as rows: from a snapshot, a backup, an older format or etcd.
- *
- * Owns: that each row goes both into a new state machine and, in bounded batches, to the disk.
+ * Imports a state that arrives as rows, from a snapshot, a backup, an older format or etcd. Each row goes into a new state machine and, in
+ * bounded batches, to the disk.
  */
 import type { StoreOptions } from '../options.ts'
 import type { RowSink } from '../ports.ts'
@@ -12,7 +11,7 @@ import { Section, type StateRow } from './rows.ts'
 const BATCH_ROWS_MAX = 1000
 const BATCH_BYTES_MAX = 1024 * 1024
 
-export class Intake {
+export class RowImporter {
   readonly #sink: RowSink
   readonly #rebuilder: Rebuilder
   #rows: StateRow[] = []
@@ -23,7 +22,7 @@ export class Intake {
     this.#rebuilder = new Rebuilder(options)
   }
 
-  /** The memory that the nodes so far take. */
+  /** The memory used by the nodes imported so far. */
   get bytes(): number {
     return this.#rebuilder.bytes
   }
@@ -44,7 +43,7 @@ export class Intake {
     if (rows.length > 0) await this.#sink.add(rows)
   }
 
-  /** The sink has every row but the marks when this resolves. They come with the first cut of the state. */
+  /** When this resolves, the sink has every row except the metadata row, which is saved with the state's first checkpoint. */
   async finish(): Promise<StateMachine> {
     await this.flush()
     return this.#rebuilder.finish()

@@ -1,22 +1,22 @@
 /**
- * The count of a state's nodes and a sum over them, by which a copy shows that it is intact.
+ * An incrementally updated count and checksum of a state's nodes, for verifying that a copy is intact.
  *
- * Owns: the sum. It says which version of each node is there, so it finds a row that is missing, is old, or has come back. It leaves the
- * bytes of keys and values to the checksum of each row, and so costs a write the same however long its value is.
+ * The sum covers the version of each node, so it detects a row that is missing, outdated or resurrected. Keys and values are covered by
+ * each row's own checksum instead, so the cost of a write does not depend on the length of its value.
  */
 import type { Node } from '../tree/node.ts'
 
-export interface ProofData {
+export interface TreeChecksumData {
   readonly count: number
   /** 32 bits, signed. The order of the nodes does not matter. */
   readonly sum: number
 }
 
-export class Proof implements ProofData {
+export class TreeChecksum implements TreeChecksumData {
   count = 0
   sum = 0
 
-  get data(): ProofData {
+  get data(): TreeChecksumData {
     return { count: this.count, sum: this.sum }
   }
 
@@ -34,7 +34,7 @@ export class Proof implements ProofData {
     this.sum = (this.sum - hashOf(node.createdIndex, node.modifiedIndex, node.deadlineMs)) | 0
   }
 
-  equals(other: ProofData): boolean {
+  equals(other: TreeChecksumData): boolean {
     return this.count === other.count && this.sum === other.sum
   }
 }

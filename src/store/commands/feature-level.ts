@@ -1,0 +1,54 @@
+/**
+ * The cluster's feature level, stored at `0/level`, which determines the commands that its log may hold.
+ *
+ * A member exits on a command that it does not know. So a release's new commands are proposed only once the level shows that every member
+ * knows them. The level never falls.
+ *
+ * `replica/leader/level-raiser.ts` and `server/start/prepare-cluster.ts` raise it, and `peer/handshake.ts` rejects members that do not
+ * support it.
+ */
+import type { Keyspace } from '../tree/keyspace.ts'
+import { makeFile } from '../tree/node.ts'
+
+export const FeatureLevel = {
+  first: 1,
+  /** Transactions, and the time and author of a write. A directory records the index at which a child was removed. */
+  transactions: 2,
+  /** Tokens, many changes of users and roles at once, purges, and shared renewals. */
+  access: 3,
+  /** Writes carry a fence (`fence.ts`). It is raised once the cluster has a user or a role, so a cluster without any can go back to 1.3.0. */
+  fences: 4,
+} as const
+
+/**
+ * The level of 1.3.0, which every member that passes the handshake supports. Lower levels remain in stored logs, and in clusters that run
+ * only 1.3.0.
+ */
+export const LEVEL_BASE: number = FeatureLevel.access
+/** The highest level that this release supports. */
+export const LEVEL_MAX: number = Math.max(...Object.values(FeatureLevel))
+
+/** The oldest supported release that can run a cluster of this level. Undefined if that takes a release newer than this one. */
+export function firstReleaseOf(level: number): string | undefined {
+  if (level > LEVEL_MAX) return undefined
+  return level === FeatureLevel.fences ? '2.0.0' : '1.3.0'
+}
+
+const PATH = '0/level'
+
+export function levelOf(tree: Pick<Keyspace, 'find'>): number {
+  return Number(tree.find(PATH)?.value ?? FeatureLevel.first)
+}
+
+/** The store index at which the level first rose; 0 if it has not. */
+export function levelRaisedAt(tree: Pick<Keyspace, 'find'>): number {
+  return tree.find(PATH)?.createdIndex ?? 0
+}
+
+/** Takes no store index, so that clients see the same indexes as with etcd. */
+export function raiseLevel(tree: Keyspace, to: number): void {
+  if (to <= levelOf(tree)) return
+  const index = tree.storeIndex
+  const cursor = tree.walk(PATH)
+  tree.put(cursor, PATH, makeFile(PATH, String(to), cursor.node?.createdIndex ?? index, index, 0, 0), index)
+}
