@@ -11,7 +11,7 @@ import { dirname, join } from 'node:path'
 import { setImmediate as nextPass, setTimeout as wait } from 'node:timers/promises'
 import type { Log } from '../platform/logger.ts'
 import { syncFolder } from '../platform/sync-folder.ts'
-import type { Checkpoint, Facts, LogWrite } from '../replica/disk.ts'
+import type { Checkpoint, LogMetadata, LogWrite } from '../replica/disk.ts'
 import { folderOf } from './checkpoint/head.ts'
 import type { ReadOptions } from './checkpoint/read.ts'
 import { Spread } from './checkpoint/spread.ts'
@@ -123,7 +123,7 @@ export class Database extends Storage {
   /** Bytes of all its files, and of those of the checkpoint, with the deleted keys that LevelDB still keeps. */
   async sizes(): Promise<{ readonly fileBytes: number; readonly checkpointBytes: number }> {
     const folder = join(this.#home.directory, STORE_FOLDER)
-    const checkpoint = join(folder, folderOf(this.facts.generation ?? 0))
+    const checkpoint = join(folder, folderOf(this.metadata.generation ?? 0))
     const [fileBytes, checkpointBytes] = await Promise.all([sizeOf(folder), sizeOf(checkpoint)])
     return { fileBytes, checkpointBytes }
   }
@@ -140,7 +140,7 @@ export class Database extends Storage {
     const found = await recoverLog(systemFiles(directory, STORE_FOLDER)).catch((error: unknown) => {
       if (!isDamage(error)) throw error
     })
-    if (found !== undefined && diskOf(found.facts) !== diskOf(this.facts)) throw new Error('it holds other data now')
+    if (found !== undefined && diskOf(found.facts) !== diskOf(this.metadata)) throw new Error('it holds other data now')
     await mkdir(join(directory, STORE_FOLDER), { recursive: true, mode: 0o700 })
     await this.#lock.close()
     this.#lock = await lockDirectory(directory, () => Promise.reject(new Error('it is still being deleted')))
@@ -156,7 +156,7 @@ export class Database extends Storage {
   }
 }
 
-function diskOf({ identity, roster }: Facts): string | undefined {
+function diskOf({ identity, roster }: LogMetadata): string | undefined {
   return identity && roster?.disks[identity.memberId]
 }
 

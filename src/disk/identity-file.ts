@@ -12,8 +12,8 @@ import { crc32 } from 'node:zlib'
 import type { Log } from '../platform/logger.ts'
 import { replaceFile } from '../platform/replace-file.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
-import type { Past } from '../replica/admission/enroll.ts'
-import type { Roster } from '../replica/membership/roster.ts'
+import type { LostMemberInfo } from '../replica/admission/enroll.ts'
+import type { BindingTable } from '../replica/membership/binding-table.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 
 export const NOTE_FILE = 'cluster.json'
@@ -23,7 +23,7 @@ const LOOK_MS = 1000
 /** The store index is noted in such steps. */
 const INDEX_STEP = 1_000_000
 
-export interface ClusterNote extends Past {
+export interface ClusterNote extends LostMemberInfo {
   /** The store has come at least so far. Missing in what older releases have noted. */
   readonly storeIndex?: number
 }
@@ -56,7 +56,7 @@ export interface IdentityFileParts {
   readonly clusterId: string
   readonly memberId: MemberId
   readonly store: Pick<StateMachine, 'members' | 'storeIndex'>
-  readonly roster: Pick<Roster, 'data'>
+  readonly roster: Pick<BindingTable, 'data'>
   readonly log: Log
 }
 

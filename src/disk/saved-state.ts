@@ -4,7 +4,7 @@
  * Owns: that the two fit together. Changes nothing. Leaves to others: reading each (`checkpoint/read.ts`, `wal/recover.ts`), and applying
  * the entries that the checkpoint does not hold (the replica).
  */
-import type { MemberState, RaftState } from '../replica/disk.ts'
+import type { StoredMemberState, StoredRaftState } from '../replica/disk.ts'
 import type { Event } from '../store/events/event.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits, type StoreOptions } from '../store/options.ts'
 import { PACKING_BOUNDS, Packer } from '../store/saving/packer.ts'
@@ -18,7 +18,7 @@ import type { HistoryFiles } from './history/history-files.ts'
 import { WAL_FOLDER } from './wal/record.ts'
 import type { RecoveredLog } from './wal/recover.ts'
 
-export interface SavedState extends MemberState, ReadCheckpoint {
+export interface SavedState extends StoredMemberState, ReadCheckpoint {
   readonly generation: number
 }
 
@@ -45,7 +45,12 @@ export async function readSavedState(
   return { ...checkpoint, generation, raft, store: rebuilder.finish(head.marks, recent) }
 }
 
-function raftStateOf(files: Files, log: RecoveredLog, generation: number, { head, flaw }: ReadCheckpoint): RaftState {
+function raftStateOf(
+  files: Files,
+  log: RecoveredLog,
+  generation: number,
+  { head, flaw }: ReadCheckpoint,
+): StoredRaftState {
   const { identity, hardState, logStart: noted } = log.facts as Required<RecoveredLog['facts']>
   const { membership, marks } = head
   const { appliedIndex } = marks
@@ -68,7 +73,7 @@ function raftStateOf(files: Files, log: RecoveredLog, generation: number, { head
   return { identity, hardState: { ...hardState, vote: hardState.vote }, logStart, membership, entries }
 }
 
-function startAt({ marks, membership }: Head): RaftState['logStart'] {
+function startAt({ marks, membership }: Head): StoredRaftState['logStart'] {
   return { index: marks.appliedIndex, term: marks.appliedTerm, stampMs: marks.stampMs, membership }
 }
 

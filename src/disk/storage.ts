@@ -10,7 +10,15 @@
 
 import assert from 'node:assert'
 import type { Log } from '../platform/logger.ts'
-import type { Checkpoint, Disk, Facts, HeldHistory, LogWrite, MemberState, Staging } from '../replica/disk.ts'
+import type {
+  Checkpoint,
+  Disk,
+  LogMetadata,
+  LogWrite,
+  PinnedHistory,
+  Staging,
+  StoredMemberState,
+} from '../replica/disk.ts'
 import { StoreError } from '../store/errors.ts'
 import type { Event } from '../store/events/event.ts'
 import type { StoreOptions } from '../store/options.ts'
@@ -71,7 +79,7 @@ export class Storage implements Disk, HistoryReader {
     this.#referrals = new Referrals((index) => this.#log.placeOf(index), parts.segmentBytes)
   }
 
-  get facts(): Facts {
+  get metadata(): LogMetadata {
     return this.#log.facts
   }
 
@@ -96,7 +104,7 @@ export class Storage implements Disk, HistoryReader {
    * @returns undefined if there is no state yet.
    * @throws StoreError. After MUSTER_DATA_DAMAGED nothing was changed.
    */
-  async load(options: StoreOptions = {}, progress?: ReadOptions['progress']): Promise<MemberState | undefined> {
+  async load(options: StoreOptions = {}, progress?: ReadOptions['progress']): Promise<StoredMemberState | undefined> {
     const { files, log } = this.#parts
     const recovered = this.#recovered
     assert(recovered !== undefined, 'a storage is loaded once')
@@ -111,7 +119,7 @@ export class Storage implements Disk, HistoryReader {
       const damage = saved.flaw ?? recovered.hole
       this.#needsRepair = damage !== undefined
       if (damage !== undefined) log.warn(files.damaged(damage).damage ?? {}, HARMLESS)
-      if (recovered.hole !== undefined) void this.#log.write({ facts: { logStart: saved.raft.logStart } }, false)
+      if (recovered.hole !== undefined) void this.#log.write({ metadata: { logStart: saved.raft.logStart } }, false)
       this.#inBackground(() => files.trimTable(folderOf(saved.generation)))
     }
     this.#clean()
@@ -122,7 +130,7 @@ export class Storage implements Disk, HistoryReader {
 
   write(write: LogWrite, sync: boolean): Promise<void> {
     const writing = this.#log.write(write, sync)
-    const { generation, logStart } = write.facts
+    const { generation, logStart } = write.metadata
     if (generation === undefined) return logStart === undefined ? writing : writing.then(() => this.#cleanLog())
     const retired = this.#current
     this.#current = this.#generationOf(generation as number)
@@ -166,11 +174,11 @@ export class Storage implements Disk, HistoryReader {
   }
 
   read(fromIndex: number): Promise<readonly Event[] | LostEvents> {
-    const held = this.holdHistory()
+    const held = this.pinHistory()
     return held.read(fromIndex).finally(held.release)
   }
 
-  holdHistory(): HeldHistory & { readonly blocks: readonly StoredBlock[] } {
+  pinHistory(): PinnedHistory & { readonly blocks: readonly StoredBlock[] } {
     const generation = this.#current
     const hold = { blocks: generation?.blocks ?? [] }
     this.#holds.add(hold)
@@ -187,7 +195,7 @@ export class Storage implements Disk, HistoryReader {
     return { ...hold, read, readBefore, release }
   }
 
-  renewLog(): void {
+  rotateLog(): void {
     this.#log.renew()
   }
 
@@ -209,7 +217,7 @@ export class Storage implements Disk, HistoryReader {
       spare.use(() => verifyCheckpoint(files, one, (bytes) => pace(bytes, spare.isWanted)))
     const inCheckpoint = inLog === undefined && generation ? await read(generation) : undefined
     const holder = this.#current
-    const held = this.holdHistory()
+    const held = this.pinHistory()
     const lostTo = await verifyHistory(this.#history, held.blocks, pace).finally(held.release)
     if (lostTo > 0) this.#lost(holder, lostTo)
     if (inLog !== undefined) return { damage: files.damaged(inLog).damage, lostTo }
@@ -266,7 +274,7 @@ export class Storage implements Disk, HistoryReader {
     const number = ++this.#lastGeneration
     await generation.reopen(number, async () => {
       if (generation !== this.#current || this.#isClosing) return false
-      await this.#log.write({ facts: { generation: number } }, true)
+      await this.#log.write({ metadata: { generation: number } }, true)
       return true
     })
     this.#clean()
@@ -340,7 +348,7 @@ export class Storage implements Disk, HistoryReader {
       )
       return false
     }
-    if (old === this.#current) await this.write({ facts: { generation: fresh.number } }, true)
+    if (old === this.#current) await this.write({ metadata: { generation: fresh.number } }, true)
     else this.#drop(fresh)
     return true
   }
@@ -378,7 +386,7 @@ export class Storage implements Disk, HistoryReader {
       const blocks = [...this.#generations, ...this.#holds].flatMap((user) => user.blocks).concat(saved)
       // After a failed write, the disk may name the generation before it or the one in it.
       const hasGeneration = (one: number): boolean =>
-        one === this.facts.generation || this.#generationOf(one) !== undefined
+        one === this.metadata.generation || this.#generationOf(one) !== undefined
       return removeGarbage(this.#parts.files, this.#history, { firstSegment, blocks, hasGeneration })
     })
   }

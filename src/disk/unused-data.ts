@@ -3,13 +3,13 @@ import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncFolder } from '../platform/sync-folder.ts'
 import { EntryKind } from '../raft/types.ts'
-import type { MemberState } from '../replica/disk.ts'
+import type { StoredMemberState } from '../replica/disk.ts'
 import { isOfKind } from '../store/commands/command-codec.ts'
 import { ROOT } from '../store/tree/path.ts'
 import { NOTE_FILE } from './identity-file.ts'
 
 /** The log counts too: what it holds may not be applied yet. */
-export function isUnused({ raft, store }: MemberState): boolean {
+export function isUnused({ raft, store }: StoredMemberState): boolean {
   const isBookkeeping = raft.entries.every(({ kind, data }) =>
     kind === EntryKind.command
       ? isOfKind(data, 'putMember') || isOfKind(data, 'raiseLevel')

@@ -11,8 +11,8 @@ import * as v from 'valibot'
 import { messageOf } from '../platform/coded-error.ts'
 import { COUNT, parseWith } from '../platform/schema.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
-import type { Ballot, PledgeOn } from '../replica/admission/paxos.ts'
-import type { ClusterListing } from '../replica/admission/seeker.ts'
+import type { AcceptorState, Ballot } from '../replica/admission/paxos.ts'
+import type { ClusterListing } from '../replica/admission/types.ts'
 import { callPeer } from './call.ts'
 import { PeerError } from './errors.ts'
 import { CLUSTER_HEADER, listingBody, readListing } from './listing.ts'
@@ -33,7 +33,7 @@ export interface Choice {
 }
 
 /** What a member has promised. It has to keep it as well as a vote. */
-export type Pledge = PledgeOn<Choice, MemberId>
+export type Pledge = AcceptorState<Choice, MemberId>
 
 /** A member that has the data of an etcd. */
 const STANDING = v.object({

@@ -11,7 +11,7 @@ import * as v from 'valibot'
 import { tryParseJson } from '../platform/schema.ts'
 import type { MemberId } from '../raft/types.ts'
 import { memberId } from '../raft/types.ts'
-import type { RosterData } from '../replica/membership/roster.ts'
+import type { BindingTableData } from '../replica/membership/binding-table.ts'
 import type { PeerErrorCode } from './errors.ts'
 import type { PeerIdentity } from './options.ts'
 import { MEMBER_ID, ROSTER, ROSTER_HEADER } from './schemas.ts'
@@ -72,9 +72,9 @@ export interface Membership {
   isMember(id: MemberId): boolean
   isRemoved(id: MemberId): boolean
   /** Why nothing of `from` may count. */
-  objectionTo?(from: MemberId, roster: RosterData): Refusal | undefined
+  objectionTo?(from: MemberId, roster: BindingTableData): Refusal | undefined
   /** A handshake of `from` was accepted. Called before anything that came with it is read. */
-  greeted?(from: MemberId, roster: RosterData, peerUrls: readonly string[]): void
+  greeted?(from: MemberId, roster: BindingTableData, peerUrls: readonly string[]): void
 }
 
 /** The headers with which `identity` asks to reach `to`. */

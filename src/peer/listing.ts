@@ -9,7 +9,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import * as v from 'valibot'
 import { hostNames, LookupPending } from '../platform/host-names.ts'
 import { parseWith, tryParseJson } from '../platform/schema.ts'
-import type { Answer, ClusterListing } from '../replica/admission/seeker.ts'
+import type { ClusterListing, PeerProbeResult } from '../replica/admission/types.ts'
 import { APPLICANT_HEADER, parseApplicant } from './applicant.ts'
 import { callPeer } from './call.ts'
 import { connectError } from './dial.ts'
@@ -29,7 +29,7 @@ export async function lookAt(
   tls: PeerTls | undefined,
   timeoutMs: number,
   over?: AbortSignal,
-): Promise<Answer> {
+): Promise<PeerProbeResult> {
   try {
     await hostNames.prepare(url, timeoutMs)
     const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(over === undefined ? [] : [over])])

@@ -9,7 +9,7 @@ import type { ConnectionOptions } from 'node:tls'
 import type { Log } from '../platform/logger.ts'
 import type { InstallSnapshot } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
-import type { RosterData } from '../replica/membership/roster.ts'
+import type { BindingTableData } from '../replica/membership/binding-table.ts'
 import type { Clock, PeerEvents } from '../replica/ports.ts'
 
 /** Who we are; compared in every handshake. */
@@ -25,7 +25,7 @@ export interface PeerIdentity {
   /** Where we are, if the list of members says something else. Read for each handshake. */
   readonly movedTo?: readonly string[]
   /** Read for each handshake. */
-  readonly roster: RosterData
+  readonly roster: BindingTableData
   /** The level of the cluster (`store/commands/feature-level.ts`), and the highest that we agree to. Read for each handshake. */
   readonly levels: { readonly inUse: number; readonly agreed: number }
 }

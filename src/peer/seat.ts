@@ -2,12 +2,12 @@
  * Asking a running member for a seat in its cluster.
  *
  * Owns: the request and its answer, on both sides. The wish stands in a header: a page in a browser cannot send that unasked. Leaves
- * to others: who asks (`replica/admission/decide.ts`), who gets a seat (`replica/admission/seats.ts`).
+ * to others: who asks (`replica/admission/decide.ts`), who gets a seat (`replica/admission/join-handler.ts`).
  */
 import type { FastifyInstance } from 'fastify'
 import * as v from 'valibot'
 import { tryParseJson } from '../platform/schema.ts'
-import type { SeatAnswer, SeatWish } from '../replica/admission/seeker.ts'
+import type { JoinRequest, JoinResponse } from '../replica/admission/types.ts'
 import { callPeer } from './call.ts'
 import { parseRefusal, parseUrls, type Refusal, refusalBody } from './handshake.ts'
 import type { PeerIdentity, PeerTls } from './options.ts'
@@ -30,7 +30,7 @@ const WISH = v.object({
 /** Registers the route. */
 export function serveSeats(
   app: FastifyInstance,
-  give: (wish: SeatWish) => Promise<SeatAnswer>,
+  give: (wish: JoinRequest) => Promise<JoinResponse>,
   { clusterId }: PeerIdentity,
 ): void {
   const answer = async (header: unknown): Promise<Refusal | undefined> => {
@@ -61,10 +61,10 @@ export function serveSeats(
 /** Rejects when there is no answer before `signal` ends. */
 export async function askForSeat(
   url: string,
-  wish: SeatWish,
+  wish: JoinRequest,
   tls: PeerTls | undefined,
   signal: AbortSignal,
-): Promise<SeatAnswer> {
+): Promise<JoinResponse> {
   const headers = { [WISH_HEADER]: JSON.stringify(wish) }
   const { status, text } = await callPeer(url, tls, { method: 'POST', path: SEAT_PATH, headers, signal })
   if (status === 200) return { kind: 'done' }

@@ -12,7 +12,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import type { MemberId } from '../raft/types.ts'
-import type { SeatAnswer, SeatWish } from '../replica/admission/seeker.ts'
+import type { JoinRequest, JoinResponse } from '../replica/admission/types.ts'
 import { decodeFrame } from './codec.ts'
 import type { ComparisonPort } from './comparison.ts'
 import { serveComparisons } from './comparison.ts'
@@ -53,7 +53,7 @@ export interface PeerServerOptions extends PeerOptions, Membership {
   /** How far this member has applied the log. */
   appliedIndex(): number
   /** Gives a seat to a disk that has none. Never rejects. */
-  seat?(wish: SeatWish): Promise<SeatAnswer>
+  seat?(wish: JoinRequest): Promise<JoinResponse>
   /** Body of GET `/version`, JSON text. */
   version(): string
 }

@@ -1,25 +1,25 @@
 /**
- * The disk as a replica sees it. Types only.
+ * The storage interface that a replica uses, and its guarantees. `disk/` implements it.
  *
- * Owns: what the log and a checkpoint promise. A turn waits for the log alone. Checkpoints are written beside the turns, and the log keeps
- * what they do not hold yet. Leaves to `disk/` the files.
+ * An iteration of the replica loop waits only for the log. Checkpoints are written in the background, and the log keeps the entries that
+ * they do not cover yet.
  */
 import type { Entry, HardState, MemberId, Membership, SnapshotMeta } from '../raft/types.ts'
 import type { BackwardReader, HistoryReader, RowSink } from '../store/ports.ts'
 import type { CheckpointData } from '../store/saving/state-capture.ts'
 import type { StateMachine } from '../store/state-machine.ts'
-import type { RosterData } from './membership/roster.ts'
+import type { BindingTableData } from './membership/binding-table.ts'
 import type { StepList } from './saving/index-steps.ts'
 
-/** Who a data directory belongs to. */
-export interface Identity {
+/** The cluster and member that a data directory belongs to. */
+export interface MemberIdentity {
   readonly clusterId: string
   readonly memberId: MemberId
 }
 
-/** What the core starts from. */
-export interface RaftState {
-  readonly identity: Identity
+/** The stored state that the Raft core starts from. */
+export interface StoredRaftState {
+  readonly identity: MemberIdentity
   readonly hardState: HardState
   /** Where the log starts: everything up to `index` is in the tree only. */
   readonly logStart: SnapshotMeta
@@ -28,40 +28,40 @@ export interface RaftState {
   readonly entries: readonly Entry[]
 }
 
-/** What a member starts from. */
-export interface MemberState {
-  readonly raft: RaftState
+/** The stored state that a member starts from. */
+export interface StoredMemberState {
+  readonly raft: StoredRaftState
   readonly store: StateMachine
 }
 
-/** What the log holds beside its entries. A disk without a state has none of it, or only its application. */
-export interface Facts {
-  readonly identity?: Identity
+/** The metadata that the log stores beside its entries. A data directory without a state has none of it, or only `application`. */
+export interface LogMetadata {
+  readonly identity?: MemberIdentity
   readonly hardState?: HardState
   readonly logStart?: SnapshotMeta
-  /** The number of the saved state that counts (`Staging.finish`). */
+  /** The number of the active saved state (`Staging.finish`). */
   readonly generation?: number
-  /** Missing until this disk has a seat, and in data that came from etcd or from format 1 or 2. */
-  readonly roster?: RosterData
-  /** Kept while it has no seat (`admission/`). */
+  /** The binding table. Absent until this data directory is bound to a member id, and in data from etcd or of format 1 or 2. */
+  readonly roster?: BindingTableData
+  /** The `JoinProgress`, kept until this data directory is bound to a member id (`admission/`). */
   readonly application?: object
-  /** It was made from a backup, and has never run. */
+  /** The data directory was restored from a backup, and has never run. */
   readonly isRestored?: true
-  /** `--force-new-cluster` has been given at every start since this disk came into its cluster. */
+  /** `--force-new-cluster` has been given at every start since this data directory entered its cluster. */
   readonly isRefounded?: true
-  /** Of the entries that were applied since the last record that had any. */
+  /** The store index steps of the entries that were applied since the last record with such a list. */
   readonly steps?: StepList
 }
 
-/** Null takes a fact away. */
-export type FactChanges = { -readonly [Name in keyof Facts]?: Facts[Name] | null }
+/** An update of the metadata. Null deletes a field. */
+export type LogMetadataChanges = { -readonly [Name in keyof LogMetadata]?: LogMetadata[Name] | null }
 
 /** One atomic addition to the log. */
 export interface LogWrite {
-  readonly facts: FactChanges
-  /** Contiguous. Whatever the log holds at or after the first one's index is void. */
+  readonly metadata: LogMetadataChanges
+  /** They are contiguous, and replace all entries in the log from the first one's index on. */
   readonly entries?: readonly Entry[]
-  /** All earlier entries are void: another state takes their place. */
+  /** Discards all earlier entries, because a different state replaces them. */
   readonly startsAnew?: boolean
 }
 
@@ -69,40 +69,42 @@ export interface Checkpoint extends CheckpointData {
   readonly membership: Membership
 }
 
-/** A state that is written beside the one that counts. It counts once the log names it; a start deletes it otherwise. */
+/**
+ * A state that is written beside the active one. It becomes active once the log names its generation. Otherwise the next start deletes it.
+ */
 export interface Staging extends RowSink {
   /** Writes `checkpoint` over the rows that were added, and syncs all of it. @returns its generation. */
   finish(checkpoint: Checkpoint): Promise<number>
-  /** It will never count. */
+  /** Abandons this state. */
   discard(): void
 }
 
-export interface HeldHistory extends HistoryReader, BackwardReader {
+export interface PinnedHistory extends HistoryReader, BackwardReader {
   release(): void
 }
 
-/** What waits for the disk fails with StoreError MUSTER_DISK_FAILED. Nothing may be assumed of it then, and the process should end. */
+/** Asynchronous methods fail with StoreError MUSTER_DISK_FAILED. The disk's state is then unknown, and the process should exit. */
 export interface Disk {
-  /** With all that was handed to `write`. */
-  readonly facts: Facts
+  /** The current metadata, including every change passed to `write`. */
+  readonly metadata: LogMetadata
   /**
-   * Writes take effect in the order of the calls, and a crash loses a suffix of them only.
+   * Writes take effect in call order, and a crash loses only a suffix of them.
    *
-   * @param sync When true, this write and all before it survive a power cut once the promise resolves. Entries need it. When
-   *   false, the facts only wait in memory for the next write that is synced, and nothing can fail.
+   * @param sync If true, this write and all earlier ones survive a power cut once the promise resolves. Entries require it. If false, the
+   * metadata waits in memory for the next synced write, and the call cannot fail.
    */
   write(write: LogWrite, sync: boolean): Promise<void>
   /**
-   * Brings the saved state up to `checkpoint`, atomically. The log must have its entries, and a commit index that covers them.
-   * One call at a time.
+   * Atomically updates the saved state to `checkpoint`. The log must have its entries, and a commit index that covers them. Calls must not
+   * overlap.
    *
-   * @returns false if the saved state is damaged. The events were saved all the same, and the next checkpoint has to be a whole one.
+   * @returns false if the saved state is damaged. The events were still saved, and the next checkpoint has to be a full one.
    */
   checkpoint(checkpoint: Checkpoint): Promise<boolean>
-  /** @param keepsHistory It goes on from the events of the state that counts now. */
+  /** @param keepsHistory The staged state inherits the event history of the active state. */
   stage(keepsHistory: boolean): Staging
-  /** The events that are on the disk now. They stay until they are released. */
-  holdHistory(): HeldHistory
-  /** Later writes go to fresh files, so that damaged ones can go with the head of the log. */
-  renewLog(): void
+  /** Keeps the events that are on disk now readable until they are released. */
+  pinHistory(): PinnedHistory
+  /** Sends later writes to new files, so that damaged files are deleted when the log is trimmed. */
+  rotateLog(): void
 }

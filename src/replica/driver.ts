@@ -1,8 +1,8 @@
 /**
- * The loop around a replica: wake, poll, await the disk, written. The only place with `await` on the write path.
+ * The I/O loop around a replica: wake, poll, await the disk, report the write. It has the only `await` of the write path.
  *
- * Owns: turns and checkpoints as they meet the disk, the ticker, and the end of the process's trust in itself when the disk fails. Leaves
- * to `snapshots.ts` the two slow paths that touch the disk beside the turns. The simulator runs it too, on a loop of its own.
+ * It also runs the ticker, writes checkpoints and reports fatal disk errors. `snapshots.ts` handles snapshots in the background. The
+ * simulator runs this class on its own event loop.
  */
 import assert from 'node:assert'
 import type { InstallSnapshot } from '../raft/message.ts'
@@ -11,117 +11,123 @@ import type { StoreOptions } from '../store/options.ts'
 import type { Disk } from './disk.ts'
 import type { Loop } from './ports.ts'
 import type { Replica } from './replica.ts'
-import { readPast } from './requests/past.ts'
+import { readPastEvents } from './requests/past-events.ts'
 import type { PendingCheckpoint } from './saving/checkpoints.ts'
-import { type OpenState, type OutgoingSnapshot, openState, outgoingOf, stageIncoming } from './saving/snapshots.ts'
+import {
+  type OpenedSnapshot,
+  type OpenState,
+  openState,
+  stageIncoming,
+  toOutgoingSnapshot,
+} from './saving/snapshots.ts'
 
 export interface DriverOptions {
   readonly disk: Disk
   readonly tickMs: number
   readonly storeOptions: StoreOptions
-  /** Called once when a turn failed: the disk refused, or an invariant broke. The process must end. */
+  /** Called once if an iteration fails, because of a disk error or a broken invariant. The process must exit. */
   readonly onFatal: (error: Error) => void
-  /** The state was opened for a snapshot or a backup. */
+  /** Called when the state is opened for a snapshot or a backup. */
   readonly opened?: () => void
-  /** Default: that of Node.js. */
+  /** Defaults to the Node.js event loop. */
   readonly loop?: Loop
 }
 
 const NODE_LOOP: Loop = {
   next: setImmediate,
-  timer: (ms, act) => {
+  timer: (ms, callback) => {
     let timer: NodeJS.Timeout | undefined
     return () => {
-      timer = timer?.refresh() ?? setTimeout(act, ms)
+      timer = timer?.refresh() ?? setTimeout(callback, ms)
     }
   },
-  every: (ms, act) => {
-    const timer = setInterval(act, ms)
+  every: (ms, callback) => {
+    const timer = setInterval(callback, ms)
     return () => clearInterval(timer)
   },
 }
 
-/** How long followers may not know that an entry is committed when nothing follows it. A watcher there waits for it. */
-const LATER_MS = 2
+/** How long the leader delays sending a new commit index if no entries follow. Watchers on followers see events that much later. */
+const COMMIT_BROADCAST_DELAY_MS = 2
 
-/** Passes of the loop for which an image waits while removed directories are swept. After that it sweeps the rest in one step. */
+/** Event loop passes for which `openState` waits while removed directories are swept. After that, the rest is swept in one step. */
 const SWEEP_PASSES_MAX = 1000
 
 export class Driver {
   readonly #options: DriverOptions
   readonly #loop: Loop
   #replica: Replica | undefined
-  #endTicks = (): void => {}
+  #stopTicker = (): void => {}
   readonly #setCommitTimer: () => void
   /** The commit index for which that timer runs; undefined while it does not. */
-  #owedCommit: number | undefined
-  /** Who waits for the disk; let go when it cannot come any more. */
-  readonly #awaiting = new Set<() => void>()
+  #unsentCommitIndex: number | undefined
+  /** Callbacks that wait for the disk. They are also released when the loop stops or fails. */
+  readonly #diskWaiters = new Set<() => void>()
   #scheduled = false
   #running = false
-  /** Woken during a turn: a client that was answered may at once have asked again. */
-  #wanted = false
+  /** Set by a wake-up during an iteration, for example when a client sends its next request right after a response. */
+  #wokenWhileRunning = false
   #stopping = false
   #failed = false
-  #turnEnd: Promise<void> = Promise.resolve()
-  /** Of the checkpoint that is being written. Never rejects. */
+  #loopDone: Promise<void> = Promise.resolve()
+  /** The checkpoint write in progress. Never rejects. */
   #saving: Promise<void> | undefined
 
   constructor(options: DriverOptions) {
     this.#options = options
     this.#loop = options.loop ?? NODE_LOOP
-    this.#setCommitTimer = this.#loop.timer(LATER_MS, this.#tellCommit)
+    this.#setCommitTimer = this.#loop.timer(COMMIT_BROADCAST_DELAY_MS, this.#broadcastCommit)
   }
 
-  /** What the replica calls when there is something to do. Everything that arrives in this pass of the loop shares a turn. */
+  /** The replica calls this when it has work. All input that arrives in this event loop pass shares one iteration. */
   readonly wake = (): void => {
-    if (this.#running) this.#wanted = true
+    if (this.#running) this.#wokenWhileRunning = true
     if (this.#scheduled) return
     this.#scheduled = true
     this.#loop.next(this.#begin)
   }
 
   /**
-   * What the replica calls when followers may hear of a commit in a moment. The next entries usually carry it before. So the wait begins
-   * anew with each commit: otherwise it would end between two writes of a steady writer, and cost four messages.
+   * The replica calls this when followers have not been sent a commit index yet. The next entries usually carry it first. So each commit
+   * restarts the timer, which would otherwise fire between two writes of a steady writer and cost four messages.
    */
-  readonly later = (commitIndex: number): void => {
-    if (commitIndex === this.#owedCommit) return
-    this.#owedCommit = commitIndex
+  readonly scheduleCommitBroadcast = (commitIndex: number): void => {
+    if (commitIndex === this.#unsentCommitIndex) return
+    this.#unsentCommitIndex = commitIndex
     this.#setCommitTimer()
   }
 
   start(replica: Replica): void {
     this.#replica = replica
-    this.#endTicks = this.#loop.every(this.#options.tickMs, () => replica.tick())
+    this.#stopTicker = this.#loop.every(this.#options.tickMs, () => replica.tick())
     this.wake()
   }
 
   /** Saves all that was applied, then ends the loop. Nothing is polled afterwards. */
   async stop(): Promise<void> {
     if (this.#stopping) return
-    await this.#until((replica, done) => replica.requestCheckpoint(done))
-    await this.#until((replica, done) => replica.requestFlush(done))
+    await this.#requestAndWait((replica, done) => replica.requestCheckpoint(done))
+    await this.#requestAndWait((replica, done) => replica.requestFlush(done))
     this.#stopping = true
-    this.#endTicks()
-    await this.#turnEnd
+    this.#stopTicker()
+    await this.#loopDone
     await this.#saving
-    this.#letGo()
+    this.#releaseWaiters()
   }
 
-  /** Writes the state anew from memory, and drops the log that it covers. For a disk on which either is damaged. */
+  /** Rewrites the state from memory, and drops the log that it covers. Use it when the checkpoint or the log is damaged. */
   async repair(): Promise<void> {
-    this.#options.disk.renewLog()
-    await this.#until((replica, done) => replica.requestCheckpoint(done, true))
-    await this.#until((replica, done) => replica.requestFlush(done))
+    this.#options.disk.rotateLog()
+    await this.#requestAndWait((replica, done) => replica.requestCheckpoint(done, true))
+    await this.#requestAndWait((replica, done) => replica.requestFlush(done))
   }
 
   /**
-   * Opens what this member can send as a snapshot: at least as new as everything applied when it was called. Undefined: the term of
-   * the offer is over.
+   * Opens a snapshot to send, at least as new as everything applied at the time of the call. Resolves with undefined if the offer's term
+   * has ended.
    */
-  async openSnapshot(offer: InstallSnapshot): Promise<OutgoingSnapshot | undefined> {
-    return outgoingOf(await this.openState(), offer)
+  async openSnapshot(offer: InstallSnapshot): Promise<OpenedSnapshot | undefined> {
+    return toOutgoingSnapshot(await this.openState(), offer)
   }
 
   /** The state, at least as new as everything applied when it was called. */
@@ -133,10 +139,10 @@ export class Driver {
     return openState(replica, this.#options.disk, this.#nextPass)
   }
 
-  /** See `past.ts`. */
-  readPast(index: number): AsyncIterable<readonly Event[]> {
+  /** See `past-events.ts`. */
+  readPastEvents(index: number): AsyncIterable<readonly Event[]> {
     assert(this.#replica !== undefined, 'a driver is started before it is asked for its past')
-    return readPast(this.#replica.store, this.#options.disk, index)
+    return readPastEvents(this.#replica.store, this.#options.disk, index)
   }
 
   /**
@@ -151,29 +157,29 @@ export class Driver {
     return stageIncoming(replica, disk, message, chunks, storeOptions)
   }
 
-  /** Resolves when the replica has done what `ask` asks for, or no turn can run any more. */
-  async #until(ask: (replica: Replica, done: () => void) => void): Promise<void> {
+  /** Resolves when the replica has completed `request`, or when the loop has stopped or failed. */
+  async #requestAndWait(request: (replica: Replica, done: () => void) => void): Promise<void> {
     const replica = this.#replica
     if (replica === undefined || this.#failed || this.#stopping) return
     await new Promise<void>((resolve) => {
       const done = (): void => {
-        this.#awaiting.delete(done)
+        this.#diskWaiters.delete(done)
         resolve()
       }
-      this.#awaiting.add(done)
-      ask(replica, done)
+      this.#diskWaiters.add(done)
+      request(replica, done)
     })
   }
 
-  #letGo(): void {
-    for (const done of [...this.#awaiting]) done()
+  #releaseWaiters(): void {
+    for (const done of [...this.#diskWaiters]) done()
   }
 
   readonly #nextPass = (): Promise<void> => new Promise((resolve) => this.#loop.next(resolve))
 
-  readonly #tellCommit = (): void => {
-    this.#owedCommit = undefined
-    this.#replica?.tellCommit()
+  readonly #broadcastCommit = (): void => {
+    this.#unsentCommitIndex = undefined
+    this.#replica?.broadcastCommit()
   }
 
   readonly #begin = (): void => {
@@ -183,36 +189,36 @@ export class Driver {
       return
     }
     this.#running = true
-    this.#turnEnd = this.#turns()
+    this.#loopDone = this.#runIterations()
   }
 
   #overlap(): void {
     if (this.#stopping || this.#failed) return
     try {
-      if (this.#replica?.overlap() === true) this.#replica.answer()
+      if (this.#replica?.overlap() === true) this.#replica.flushResults()
     } catch (error) {
       this.#fail(error)
     }
   }
 
-  async #turns(): Promise<void> {
+  async #runIterations(): Promise<void> {
     const replica = this.#replica
     try {
       while (replica !== undefined && !this.#stopping && !this.#failed) {
-        this.#wanted = false
+        this.#wokenWhileRunning = false
         const write = replica.poll()
         if (write === undefined) {
-          replica.answer()
-          if (this.#wanted) continue
+          replica.flushResults()
+          if (this.#wokenWhileRunning) continue
           break
         }
         const writing = this.#options.disk.write(write, write.sync)
-        replica.answer()
+        replica.flushResults()
         if (write.sync) await writing
         if (this.#failed) break
         replica.written()
         if (write.checkpoint !== undefined) {
-          // Only where the disk falls far behind is one still being written (`checkpoints.ts`).
+          // An earlier checkpoint is still being written only if the disk is far behind (`checkpoints.ts`).
           if (this.#saving !== undefined) await this.#saving
           if (!this.#failed) this.#saving = this.#save(write.checkpoint)
         }
@@ -227,7 +233,7 @@ export class Driver {
 
   async #save(checkpoint: PendingCheckpoint): Promise<void> {
     try {
-      checkpoint.ended(await this.#options.disk.checkpoint(checkpoint))
+      checkpoint.onFinished(await this.#options.disk.checkpoint(checkpoint))
       this.wake()
     } catch (error) {
       this.#fail(error)
@@ -238,8 +244,8 @@ export class Driver {
   #fail(error: unknown): void {
     if (this.#failed) return
     this.#failed = true
-    this.#endTicks()
-    this.#letGo()
+    this.#stopTicker()
+    this.#releaseWaiters()
     this.#options.onFatal(error instanceof Error ? error : new Error(String(error)))
   }
 }

@@ -1,18 +1,16 @@
 /**
- * What a replica is made of: its settings, and the parts that it is handed.
- *
- * Owns: the shapes and what each number is for. Leaves to `server/cluster/replication.ts` where they come from.
+ * The settings and dependencies of a replica. `server/cluster/replication.ts` provides them.
  */
 import type { Log } from '../platform/logger.ts'
 import type { RaftConfig } from '../raft/config.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { StateMachine } from '../store/state-machine.ts'
-import type { RaftState } from './disk.ts'
+import type { StoredRaftState } from './disk.ts'
 import type { AgreedLevel } from './leader/level-raiser.ts'
-import type { RosterData } from './membership/roster.ts'
+import type { BindingTableData } from './membership/binding-table.ts'
 import type { Clock, Transport } from './ports.ts'
 import type { LargeBounds } from './requests/large-proposals.ts'
-import type { CheckpointBounds, CheckpointRoom } from './saving/checkpoints.ts'
+import type { CheckpointBounds, CheckpointCapacity } from './saving/checkpoints.ts'
 import type { LogBounds } from './saving/log-retention.ts'
 
 export interface ReplicaSettings {
@@ -21,51 +19,51 @@ export interface ReplicaSettings {
   readonly checkpoint: CheckpointBounds
   /** Writes and quorum reads of this member's clients that may wait at once. */
   readonly requestsMax: number
-  /** Bytes of the commands of those writes: what an election may cost in memory. */
+  /** Total size of the commands of waiting writes. It bounds memory use during an election. */
   readonly requestBytesMax: number
-  /** What is large among them, and how a leader spaces it out. */
+  /** Which writes count as large, and how a leader throttles them. */
   readonly large: LargeBounds
-  /** How long one of them may wait, milliseconds. */
+  /** The timeout of a write or quorum read. */
   readonly requestMsMax: number
-  /** A leader that was away this long steps down before it does anything else: the election timeout, milliseconds. */
-  readonly awayMsMax: number
+  /** A leader that was stalled for this long steps down before it does anything else. */
+  readonly electionTimeoutMs: number
   /** How long a removed member still gets the log; see `PromotionSettings`. Milliseconds. */
-  readonly farewellMs: number
-  /** Messages from peers that may wait for the next turn. More are dropped: raft sends again, but for proposals, whose origin waits. */
+  readonly removalGraceMs: number
+  /** Peer messages that may wait for the next iteration. More are dropped. Raft resends all but proposals, which time out at their origin. */
   readonly inboxMax: number
 }
 
 export interface ReplicaParts {
   readonly settings: ReplicaSettings
-  readonly restored: RaftState
-  /** As it is on the disk. */
-  readonly roster: RosterData
+  readonly restored: StoredRaftState
+  /** The binding table as it is on disk. */
+  readonly roster: BindingTableData
   readonly store: StateMachine
   readonly transport: Transport
   readonly clock: Clock
   readonly log: Log
-  /** First request number of this process; far from those of earlier ones. */
+  /** The first request sequence number of this process, far from those of earlier processes. */
   readonly firstSeq: number
-  /** Called when there is something to do and no turn is under way, or the replica may `overlap` it. */
+  /** Called when there is work and either no iteration is in progress, or the replica may `overlap` it. */
   readonly wake: () => void
-  /** Called when something is owed to followers that may wait a moment: `broadcastCommit` pays it. Without it the next tick does. */
-  readonly later?: (commitIndex: number) => void
-  /** Whether members have room for a larger store. Where not, clients of this member cannot make it grow. Missing: always. */
+  /** Requests a call of `broadcastCommit` after a short delay. Without this callback, the commit index is sent at the next tick. */
+  readonly scheduleCommitBroadcast?: (commitIndex: number) => void
+  /** Whether the members have capacity for a larger store. If not, this member rejects writes that grow it. Defaults to true. */
   readonly hasSpace?: () => boolean
-  /** Whether this member's disk has too little room to keep more log for a slow follower. Missing: never. */
+  /** Whether this member's disk is too full to retain extra log for a slow follower. Defaults to false. */
   readonly isDiskShort?: () => boolean
-  /** What this member's disk has room for. Missing: every checkpoint. */
-  readonly roomForCheckpoint?: () => CheckpointRoom
-  /** Missing: this member never raises the level of the cluster. */
+  /** How much of a checkpoint fits on this member's disk. By default all of it. */
+  readonly checkpointCapacity?: () => CheckpointCapacity
+  /** If absent, this member never raises the cluster's feature level. */
   readonly agreedLevel?: AgreedLevel
-  /** Called once, inside a turn, when this member has applied its own removal. */
+  /** Called once, during an iteration, when this member has applied its own removal. */
   readonly removed?: () => void
-  /** Called once, inside a turn, for each member that was rolled back. That may be this one. */
+  /** Called once, during an iteration, for each member that lost acknowledged entries. That may be this member. */
   readonly rolledBack?: (id: MemberId) => void
 }
 
 /** A snapshot that is saved on disk under a generation of its own. */
-export interface Staged {
+export interface StagedSnapshot {
   readonly generation: number
   readonly store: StateMachine
 }

@@ -1,85 +1,85 @@
 /**
- * What a replica needs from outside, and the conditions that stop it.
+ * The interfaces through which a replica reaches the transport, the clock and the event loop, and the failures that a request can end with.
+ * The storage interface is in `disk.ts`.
  *
- * Owns: the ports (transport, clock, loop, log). The disk's port is `disk.ts`. Each method says what it promises
- * about order, blocking and failure; the simulator's fakes keep the same promises.
+ * Each method documents its guarantees on order, blocking and failure. The simulator's fakes give the same guarantees.
  */
 import type { Message, Propose } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
 
-/** Sends messages to other members. Never blocks, never throws; may drop, and then says so through `PeerEvents`. */
+/** Sends messages to other members. It never blocks or throws. It may drop messages, and reports that through `PeerEvents`. */
 export interface Transport {
-  /** Messages to one remote arrive in order while its stream lasts. Those to an unknown or unreachable one are dropped. */
+  /** Messages to one peer arrive in order while its stream lasts. Messages to an unknown or unreachable peer are dropped. */
   send(messages: readonly Message[]): void
-  /** The members to talk to, by id, each with its peer URLs. Streams to others are closed. Idempotent. */
+  /** Sets the members to connect to, with their peer URLs. Streams to other members are closed. Idempotent. */
   setRemotes(remotes: ReadonlyMap<MemberId, readonly string[]>): void
   /** Starts sending a snapshot of the present state to `to`; ends in `PeerEvents.snapshotSent`. */
   sendSnapshot(to: MemberId, message: Message): void
 }
 
-/** What the transport tells the replica. Calls may come at any time between turns, never inside `Transport` methods. */
+/** Notifications from the transport to the replica. They may come at any time between iterations, but never inside `Transport` methods. */
 export interface PeerEvents {
   /** Decoded and shape-checked messages of one frame, in order. */
   receive(messages: readonly Message[]): void
   /**
    * Messages to `id` were dropped, or the stream broke.
    *
-   * @param unsent proposals among them that were never handed to a socket. What broke on its way is not among them.
+   * @param unsent The proposals that were never written to a socket. Proposals lost in transit are not included.
    */
   unreachable(id: MemberId, unsent: readonly Propose[]): void
   /** A stream to a member was opened. */
   connected(): void
-  /** The stream to `id` was closed by its end and a redial was refused: nobody listens there any more. */
+  /** The stream to `id` was closed by the peer and a redial was refused, so its process is no longer listening. */
   gone(id: MemberId): void
   /** The snapshot to `id` arrived and was staged there, or did not. */
   snapshotSent(id: MemberId, ok: boolean): void
 }
 
-/** Time as the replica may know it. */
+/** The replica's source of time. */
 export interface Clock {
   /** Monotonic milliseconds since some moment. Never goes back, does not follow the wall clock. */
   monotonicMs(): number
   /** Wall time, milliseconds since 1970. Shown to clients, never used to decide. */
   wallMs(): number
-  /** What a test let pass for keys alone since this was asked last, milliseconds. Missing where time only passes by itself. */
+  /** For tests: the milliseconds by which TTLs were fast-forwarded since the last call. Absent on a real clock. */
   skippedMs?(): number
-  /** The part of passing time that counts for TTLs just now, above 0 and up to 1. Missing: all of it. */
+  /** The fraction of elapsed time that currently counts toward TTLs, above 0 and up to 1. Defaults to 1. */
   pace?(): number
 }
 
-/** When things run that are due later. Never inside the call that asks for them. */
+/** Schedules callbacks. They never run synchronously within the scheduling call. */
 export interface Loop {
-  /** Calls `act` in the next pass of the loop, when all has arrived that arrives in this one. */
-  next(act: () => void): void
-  /** Returns a function that sets a timer, or sets it anew if it runs. `act` is called `ms` milliseconds later, or a little after that. */
-  timer(ms: number, act: () => void): () => void
-  /** Calls `act` every `ms` milliseconds until the function that it returns is called. A call that was missed is not made up for. */
-  every(ms: number, act: () => void): () => void
+  /** Calls `callback` in the next event loop pass, after all input of the current pass has arrived. */
+  next(callback: () => void): void
+  /** Returns a function that starts or restarts a timer. `callback` is called `ms` milliseconds later, or slightly after that. */
+  timer(ms: number, callback: () => void): () => void
+  /** Calls `callback` every `ms` milliseconds until the returned function is called. Missed calls are not made up for. */
+  every(ms: number, callback: () => void): () => void
 }
 
-/** Codes of the conditions that a waiting client may meet. Stable; the wording is not. */
-export type ConditionCode =
-  /** There was no leader when it was asked. Nothing was applied. */
+/** The reasons for which a client's request can fail. Codes are stable, but messages may change. */
+export type RequestFailureCode =
+  /** There was no leader. Nothing was applied. */
   | 'MUSTER_NO_LEADER'
-  /** Time ran out. A write may still be applied: its fate is unknown. */
+  /** The request timed out. A write may still be applied. */
   | 'MUSTER_TIMEOUT'
-  /** Time ran out and the leader had changed meanwhile. Fate unknown. */
+  /** The request timed out, and the leader changed while it waited. The outcome is unknown. */
   | 'MUSTER_TIMEOUT_LEADER_LOST'
-  /** Time ran out and no contact with leader or quorum was had meanwhile. Fate unknown. */
+  /** The request timed out without any contact with the leader or a quorum. The outcome is unknown. */
   | 'MUSTER_TIMEOUT_CONNECTION_LOST'
-  /** A queue with a bound is full. Nothing was applied. */
+  /** A bounded queue is full. Nothing was applied. */
   | 'MUSTER_OVERLOADED'
-  /** It would make the store larger, and too few members have room for that. Nothing was applied. */
+  /** The write would grow the store, and too few members have the space. Nothing was applied. */
   | 'MUSTER_NO_SPACE'
   /** The store would outgrow the memory of a member. Nothing was applied. */
   | 'MUSTER_NO_MEMORY'
-  /** This member is shutting down. A write handed over before may still be applied. */
+  /** This member is shutting down. A write that was already proposed may still be applied. */
   | 'MUSTER_STOPPED'
 
-/** The world got in the way of a request. A value, not thrown: it is on the hot path. */
-export interface Condition {
+/** An operational failure of a request, with its code in `condition`. It is returned instead of thrown, because this is the hot path. */
+export interface RequestFailure {
   readonly ok: false
-  readonly condition: ConditionCode
+  readonly condition: RequestFailureCode
   /** With `MUSTER_OVERLOADED`: the name of the limit that was reached, as docs/limits.md lists it. */
   readonly limit?: string
 }

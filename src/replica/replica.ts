@@ -1,8 +1,7 @@
 /**
- * One member of the cluster, alive: inputs in, writes out.
+ * A running member, which connects the Raft core to the store. It is synchronous and does no I/O; `driver.ts` runs it.
  *
- * Owns: the order of a turn. Synchronous and free of I/O; `driver.ts` is the loop around it. A turn is `poll`,
- * `answer` (while the disk works), `written`; inputs may come at any time between these calls.
+ * One iteration is `poll`, `flushResults` (while the disk writes), then `written`. Inputs may arrive between these calls.
  */
 
 import assert from 'node:assert'
@@ -15,31 +14,31 @@ import { EntryKind, type Index, type MemberId, type SnapshotMeta, type Term } fr
 import type { Command } from '../store/commands/command.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import { Alarms } from './health/alarms.ts'
-import { Contradictions } from './health/contradictions.ts'
+import { LogConflictAlarm } from './health/log-conflict-alarm.ts'
 import { ReplicaStats } from './health/stats.ts'
+import { Applier } from './iteration/applier.ts'
+import { type DiskWrite, DiskWriteBuilder } from './iteration/disk-write.ts'
+import { ReplicaInbox } from './iteration/inbox.ts'
+import { IterationClock } from './iteration/iteration-clock.ts'
+import { Outbox } from './iteration/outbox.ts'
+import { mayOverlap, type OverlapParts, overlap } from './iteration/overlap.ts'
 import { Expirer } from './leader/expirer.ts'
 import { LeaderDuties } from './leader/leader-duties.ts'
 import { LeaderView } from './leader/leader-view.ts'
 import { LearnerPromotion } from './leader/learner-promotion.ts'
 import { successorOf } from './leader/successor.ts'
-import { type MemberAnswer, MemberChanges } from './membership/member-changes.ts'
+import { MemberChangeQueue, type MemberChangeResult } from './membership/member-changes.ts'
 import type { MemberRequest } from './membership/member-entry.ts'
-import { Members } from './membership/members.ts'
-import type { ReplicaParts, Staged } from './parts.ts'
-import type { Clock, Condition, PeerEvents } from './ports.ts'
+import { ReplicaMembers } from './membership/members.ts'
+import type { ReplicaParts, StagedSnapshot } from './parts.ts'
+import type { Clock, PeerEvents, RequestFailure } from './ports.ts'
 import { Proposer } from './requests/proposer.ts'
 import { Requests } from './requests/requests.ts'
-import { Waiters, type WriteAnswer } from './requests/waiters.ts'
+import { type ReplicaWriteResult, RequestWaiters } from './requests/waiters.ts'
 import { Checkpoints } from './saving/checkpoints.ts'
 import { Flusher } from './saving/flusher.ts'
 import { IndexSteps } from './saving/index-steps.ts'
 import { LogRetention } from './saving/log-retention.ts'
-import { Applier } from './turn/applier.ts'
-import { Inbox } from './turn/inbox.ts'
-import { Outbox } from './turn/outbox.ts'
-import { mayOverlap, type OverlapParts, overlap } from './turn/overlap.ts'
-import { type DiskWrite, TurnWriter } from './turn/turn.ts'
-import { TurnTime } from './turn/turn-time.ts'
 
 export class Replica implements PeerEvents {
   readonly id: MemberId
@@ -49,31 +48,31 @@ export class Replica implements PeerEvents {
   readonly #clock: Clock
   readonly #log: Log
   readonly #wake: () => void
-  readonly #later: (commitIndex: Index) => void
+  readonly #scheduleCommitBroadcast: (commitIndex: Index) => void
   readonly #raft: Raft
-  readonly #waiters: Waiters
-  readonly #changes = new MemberChanges()
+  readonly #waiters: RequestWaiters
+  readonly #changes = new MemberChangeQueue()
   readonly #requests: Requests
-  /** Who is in the cluster; to be read. */
-  readonly members: Members
+  /** The members of the cluster. Callers must only read it. */
+  readonly members: ReplicaMembers
   readonly #promotion: LearnerPromotion
   readonly #duties: LeaderDuties
-  readonly #contradictions: Contradictions
-  readonly #keeper: LogRetention
+  readonly #conflictAlarm: LogConflictAlarm
+  readonly #retention: LogRetention
   readonly #applier: Applier
-  readonly #writer: TurnWriter
+  readonly #writer: DiskWriteBuilder
   readonly #leader: LeaderView
-  readonly #time: TurnTime
+  readonly #time: IterationClock
   readonly #flusher = new Flusher()
   readonly #checkpoints: Checkpoints
-  readonly #inbox: Inbox
+  readonly #inbox: ReplicaInbox
   readonly #proposer: Proposer
   readonly #overlap: OverlapParts
   readonly #store: StateMachine
-  #promises: readonly Message[] = []
-  #turnOpen = false
-  /** The open turn holds a batch of the core. */
-  #raftTurnOpen = false
+  #messagesAfterSync: readonly Message[] = []
+  #iterationOpen = false
+  /** The open iteration includes a batch from the Raft core. */
+  #hasRaftBatch = false
 
   constructor(parts: ReplicaParts) {
     const { settings, restored, store, clock, log } = parts
@@ -85,38 +84,51 @@ export class Replica implements PeerEvents {
     this.#clock = clock
     this.#log = log
     this.alarms = new Alarms(log)
-    this.#contradictions = new Contradictions(this.alarms, store.members)
+    this.#conflictAlarm = new LogConflictAlarm(this.alarms, store.members)
     this.#wake = parts.wake
-    this.#later = parts.later ?? (() => {})
+    this.#scheduleCommitBroadcast = parts.scheduleCommitBroadcast ?? (() => {})
     this.#store = store
     const snapshot = { ...restored.logStart, membership }
     const isLeaving = store.members.isRemoved(id)
     this.#raft = new Raft(settings.raft, { hardState, snapshot, entries, appliedIndex, isLeaving })
-    const waiters = new Waiters(settings.requestsMax, settings.requestBytesMax)
-    const keeper = new LogRetention(settings.log)
-    for (const entry of entries) if (entry.index <= appliedIndex) keeper.applied(entry)
+    const waiters = new RequestWaiters(settings.requestsMax, settings.requestBytesMax)
+    const retention = new LogRetention(settings.log)
+    for (const entry of entries) if (entry.index <= appliedIndex) retention.applied(entry)
     this.#waiters = waiters
     const changes = this.#changes
     this.#requests = new Requests({ ...parts, id, waiters, changes, waitMsMax: settings.requestMsMax })
-    this.#promotion = new LearnerPromotion({ roundMs: settings.awayMsMax, farewellMs: settings.farewellMs })
-    const members = new Members({ ...parts, id, raft: this.#raft, stats: this.stats })
+    this.#promotion = new LearnerPromotion({
+      roundMs: settings.electionTimeoutMs,
+      removalGraceMs: settings.removalGraceMs,
+    })
+    const members = new ReplicaMembers({ ...parts, id, raft: this.#raft, stats: this.stats })
     this.members = members
-    this.#keeper = keeper
-    this.#checkpoints = new Checkpoints(settings.checkpoint, snapshot.index, parts.roomForCheckpoint)
-    this.#inbox = new Inbox(settings.inboxMax)
+    this.#retention = retention
+    this.#checkpoints = new Checkpoints(settings.checkpoint, snapshot.index, parts.checkpointCapacity)
+    this.#inbox = new ReplicaInbox(settings.inboxMax)
     this.#proposer = new Proposer(this.#raft, waiters, settings.large)
     const expirer = new Expirer()
     const steps = new IndexSteps()
     this.#duties = new LeaderDuties({ ...parts, raft: this.#raft, requests: this.#requests, expirer })
-    this.#applier = new Applier({ id, waiters, expirer, keeper, members, changes, steps, appliedTerm })
+    this.#applier = new Applier({ id, waiters, expirer, retention, members, changes, steps, appliedTerm })
     const saving = { raft: this.#raft, store, flusher: this.#flusher, checkpoints: this.#checkpoints }
-    this.#writer = new TurnWriter({ ...saving, members, keeper, steps, isDiskShort: parts.isDiskShort }, snapshot.index)
+    this.#writer = new DiskWriteBuilder(
+      { ...saving, members, retention, steps, isDiskShort: parts.isDiskShort },
+      snapshot.index,
+    )
     const { term } = hardState
-    this.#leader = new LeaderView({ id, clock, log, clockAheadMsMax: settings.awayMsMax, term, stats: this.stats })
-    this.#time = new TurnTime({
+    this.#leader = new LeaderView({
+      id,
+      clock,
+      log,
+      clockAheadMsMax: settings.electionTimeoutMs,
+      term,
+      stats: this.stats,
+    })
+    this.#time = new IterationClock({
       ...{ clock, log, raft: this.#raft, leader: this.#leader },
       ...{
-        awayMsMax: settings.awayMsMax,
+        electionTimeoutMs: settings.electionTimeoutMs,
         electionTicks: settings.raft.electionTicks,
         diskMsMax: settings.requestMsMax,
       },
@@ -130,18 +142,18 @@ export class Replica implements PeerEvents {
 
   // Inputs from clients
 
-  /** Proposes `command`. `done` is called once: now when it is refused, else in `answer`. See `Requests.write`. */
-  write(command: Command, done: (answer: WriteAnswer) => void, hasRoom = false): void {
-    if (this.#requests.write(command, done, hasRoom)) this.#wakeUp()
+  /** Proposes `command`. `done` is called once: immediately if it is rejected, otherwise in `flushResults`. See `Requests.write`. */
+  write(command: Command, done: (result: ReplicaWriteResult) => void, isSpaceReserved = false): void {
+    if (this.#requests.write(command, done, isSpaceReserved)) this.#wakeUp()
   }
 
   /** Calls `done(undefined)` once the tree may be read linearizably; see `write` for when. */
-  quorumRead(done: (refused: Condition | undefined) => void, waitMsMax?: number): void {
+  quorumRead(done: (failure: RequestFailure | undefined) => void, waitMsMax?: number): void {
     if (this.#requests.read(done, waitMsMax)) this.#wakeUp()
   }
 
-  /** Asks for a change of the membership. `done` hears of it when this member has applied it; see `write` for when. */
-  changeMembers(request: MemberRequest, done: (answer: MemberAnswer) => void): void {
+  /** Requests a membership change. `done` is called once this member has applied it; see `write`. */
+  changeMembers(request: MemberRequest, done: (result: MemberChangeResult) => void): void {
     if (this.#requests.change(request, done)) this.#wakeUp()
   }
 
@@ -149,16 +161,16 @@ export class Replica implements PeerEvents {
 
   receive(messages: readonly Message[]): void {
     const nowMs = this.#clock.monotonicMs()
-    this.#leader.heard(nowMs)
+    this.#leader.recordPeerContact(nowMs)
     this.stats.received(messages, nowMs)
-    this.stats.messagesDropped += this.#inbox.add(this.members.trusted(messages))
+    this.stats.messagesDropped += this.#inbox.add(this.members.filterTrusted(messages))
     this.#wakeUp()
   }
 
   unreachable(id: MemberId, unsent: readonly Propose[] = []): void {
     this.stats.failed(id)
     this.#raft.reportUnreachable(id)
-    this.#waiters.unsent(unsent)
+    this.#waiters.requeueUnsent(unsent)
   }
 
   connected(): void {
@@ -181,97 +193,97 @@ export class Replica implements PeerEvents {
   /**
    * Offers a received snapshot to the core.
    *
-   * @param done hears whether the core took it; when not, the staged generation is the caller's to clear.
+   * @param done Receives whether the core accepted it. If not, the caller must delete the staged generation.
    */
-  installStaged(message: InstallSnapshot, staged: Staged, done: (accepted: boolean) => void): void {
+  installStaged(message: InstallSnapshot, staged: StagedSnapshot, done: (accepted: boolean) => void): void {
     if (this.#requests.isStopped || !this.#inbox.addOffer({ message, staged, done })) done(false)
     else this.#wakeUp()
   }
 
-  /** What `later` asked for: followers hear of the commit index, though there is nothing else to tell them. */
-  tellCommit(): void {
+  /** Sends the commit index to the followers, even if there is nothing else to send. */
+  broadcastCommit(): void {
     this.#raft.broadcastCommit()
     this.#wakeUp()
   }
 
-  /** One unit of logical time. It also passes while the disk does not answer. */
+  /** Advances logical time by one unit. It is also called while the disk is unresponsive. */
   tick(): void {
     const nowMs = this.#clock.monotonicMs()
     this.#inbox.tick(this.#time.ticksUntil(nowMs))
-    this.#time.resignIfAway(nowMs, this.#turnOpen)
-    this.#waiters.expire(nowMs, (waiter) => this.#leader.explain(waiter.startedMs))
+    this.#time.stepDownIfStalled(nowMs, this.#iterationOpen)
+    this.#waiters.expire(nowMs, (waiter) => this.#leader.timeoutCode(waiter.startedMs))
     this.#changes.expire(nowMs)
-    this.answer()
+    this.flushResults()
     this.#wakeUp()
   }
 
-  // A turn
+  // One iteration
 
   /**
-   * Drains the inbox into the core, applies what is committed and builds the write of this turn.
+   * Drains the inbox into the core, applies committed entries and builds this iteration's disk write.
    *
-   * @returns what to write, or undefined when there is nothing to do. `answer` is due in both cases, `written` only after a
-   * write (also an empty one).
+   * @returns The write, or undefined if there is nothing to do. Call `flushResults` in both cases, and `written` only after a write (even
+   * an empty one).
    */
   poll(): DiskWrite | undefined {
-    assert(!this.#turnOpen, 'one turn at a time')
+    assert(!this.#iterationOpen, 'one turn at a time')
     this.#time.begin(this.members.isAlone)
-    // Behind a slow write wait both ticks and the messages that came meanwhile. That time counts, but whoever spoke in it was not
-    // silent: the messages are read before the last tick decides.
+    // Ticks and messages both queue up behind a slow write. The messages are read before the last tick checks timeouts, so that their
+    // senders do not count as silent.
     const ticks = this.#inbox.takeTicks()
     if (ticks > 1) this.#raft.wait(ticks - 1)
     this.#drainInbox()
     if (ticks > 0) this.#tickRaft()
     this.#propose()
-    if (this.#leader.role.leader !== undefined) this.#proposer.askReads()
+    if (this.#leader.role.leader !== undefined) this.#proposer.submitReads()
     const ready = this.#raft.ready()
-    if (this.#raft.hasUnsentCommit) this.#later(this.#raft.commitIndex)
+    if (this.#raft.hasUnsentCommit) this.#scheduleCommitBroadcast(this.#raft.commitIndex)
     if (ready === undefined) {
-      this.#inbox.settleOffer(false)
+      this.#inbox.resolveOffer(false)
       const write = this.#writer.build(undefined)
-      this.#turnOpen = write !== undefined
+      this.#iterationOpen = write !== undefined
       return write
     }
 
-    this.#turnOpen = true
-    this.#raftTurnOpen = true
+    this.#iterationOpen = true
+    this.#hasRaftBatch = true
     this.#outbox.send(ready.messages, this.#time.beganMs)
     if (ready.roleView !== undefined && this.#leader.change(ready.roleView, this.#time.beganMs)) this.stats.reset()
-    const generation = ready.snapshot === undefined ? undefined : this.#switchTo(ready.snapshot)
-    this.#inbox.settleOffer(false)
+    const generation = ready.snapshot === undefined ? undefined : this.#installSnapshot(ready.snapshot)
+    this.#inbox.resolveOffer(false)
     this.#apply(ready)
-    this.#promises = ready.messagesAfterSync
+    this.#messagesAfterSync = ready.messagesAfterSync
     return this.#writer.build(ready, generation)
   }
 
-  /** Goes on while the disk writes (`overlap.ts`). Returns whether it did; `answer` is due then. */
+  /** Continues working while the disk writes (`overlap.ts`). If it returns true, call `flushResults`. */
   overlap(): boolean {
-    return this.#turnOpen && overlap(this.#overlap)
+    return this.#iterationOpen && overlap(this.#overlap)
   }
 
-  /** Tells waiting clients what was decided. */
-  answer(): void {
+  /** Delivers the available results to the waiting clients. */
+  flushResults(): void {
     this.#waiters.flush()
     this.#changes.flush()
   }
 
   /** The write of the last `poll` is on disk. */
   written(): void {
-    assert(this.#turnOpen, 'written() ends a turn that poll() began')
-    this.#turnOpen = false
+    assert(this.#iterationOpen, 'written() ends a turn that poll() began')
+    this.#iterationOpen = false
     if (this.#leader.role.role === 'candidate') this.#time.resume()
-    if (this.#time.isSlow && this.#promises.some(isVote)) this.#raft.extendElectionTimeout(this.#inbox.ticks)
-    if (this.#raftTurnOpen) this.#raft.written()
-    this.#raftTurnOpen = false
-    const promises = this.#promises
-    this.#promises = []
-    this.#outbox.send(promises, this.#time.beganMs)
+    if (this.#time.isSlow && this.#messagesAfterSync.some(isVote)) this.#raft.extendElectionTimeout(this.#inbox.ticks)
+    if (this.#hasRaftBatch) this.#raft.written()
+    this.#hasRaftBatch = false
+    const messages = this.#messagesAfterSync
+    this.#messagesAfterSync = []
+    this.#outbox.send(messages, this.#time.beganMs)
     this.#flusher.written()
   }
 
-  // The end
+  // Shutdown
 
-  /** Gives leadership to the follower that is closest behind. Returns whether a hand-over is under way. */
+  /** Transfers leadership to the most up-to-date follower. Returns whether a transfer is in progress. */
   handOver(): boolean {
     const successor = successorOf(this.#raft.status())
     if (successor === undefined || !this.#raft.transferLeadership(successor)) return false
@@ -280,23 +292,23 @@ export class Replica implements PeerEvents {
     return true
   }
 
-  /** Calls `done` when the log on disk has the roster and the commit index of this moment. */
+  /** Calls `done` when the current binding table and commit index are on disk. */
   requestFlush(done: () => void): void {
     this.#flusher.request(done)
     this.#wakeUp()
   }
 
-  /** Calls `done` when a checkpoint holds all that was applied so far. @param isWhole It is written anew, and the log before it goes. */
-  requestCheckpoint(done: () => void, isWhole = false): void {
-    this.#checkpoints.request(done, isWhole)
+  /** Calls `done` when a checkpoint holds everything applied so far. @param isFull Rewrites all data, and drops the log before it. */
+  requestCheckpoint(done: () => void, isFull = false): void {
+    this.#checkpoints.request(done, isFull)
     this.#wakeUp()
   }
 
-  /** Everybody who waits is told that this member stops; nobody may wait any more. */
+  /** Fails all waiting requests with `MUSTER_STOPPED`, and rejects new ones. */
   stop(): void {
-    this.#inbox.settleOffer(false)
+    this.#inbox.resolveOffer(false)
     this.#requests.stop()
-    this.answer()
+    this.flushResults()
   }
 
   get store(): StateMachine {
@@ -319,7 +331,7 @@ export class Replica implements PeerEvents {
     return this.#raft.commitIndex
   }
 
-  /** Number of the latest request, of a client or of this member's own. */
+  /** The sequence number of the latest request, from a client or from this member itself. */
   get lastSeq(): number {
     return this.#requests.lastSeq
   }
@@ -332,60 +344,65 @@ export class Replica implements PeerEvents {
     return this.#raft.status()
   }
 
-  /** The replicated clock as this member can know it now. Stands still while there is no leader. */
+  /** This member's estimate of the replicated clock. It does not advance while there is no leader. */
   clockNowMs(): number {
     return this.#leader.clockNowMs()
   }
 
   #wakeUp(): void {
-    if (!this.#turnOpen || mayOverlap(this.#overlap)) this.#wake()
+    if (!this.#iterationOpen || mayOverlap(this.#overlap)) this.#wake()
   }
 
   #tickRaft(): void {
     this.#raft.tick()
-    this.members.noteLost(this.#raft.lostVoter)
-    this.#contradictions.note(this.#raft.logConflict)
+    this.members.reportRolledBack(this.#raft.lostVoter)
+    this.#conflictAlarm.update(this.#raft.logConflict)
     if (this.members.membership.learners.length > 0) {
-      this.#promotion.tend(this.#raft, this.#store.members, this.#time.beganMs, this.#requests.changeProposer.number)
+      this.#promotion.proposeIfDue(
+        this.#raft,
+        this.#store.members,
+        this.#time.beganMs,
+        this.#requests.changeProposer.toProposal,
+      )
     }
   }
 
   #drainInbox(): void {
-    const leads = this.#leader.role.role === 'leader'
-    for (const message of this.#inbox.take()) this.#proposer.step(message, leads)
+    const isLeader = this.#leader.role.role === 'leader'
+    for (const message of this.#inbox.take()) this.#proposer.step(message, isLeader)
     const { offer } = this.#inbox
     if (offer !== undefined) this.#raft.step(offer.message)
-    this.#leader.noteClock(this.#raft.clockMs, this.#time.beganMs)
+    this.#leader.recordClock(this.#raft.clockMs, this.#time.beganMs)
   }
 
   #propose(): void {
-    const leads = this.#leader.role.role === 'leader'
-    if (leads) this.#duties.propose(this.members.membership)
+    const isLeader = this.#leader.role.role === 'leader'
+    if (isLeader) this.#duties.propose(this.members.membership)
     this.#changes.propose(this.#raft, this.#time.beganMs, this.#requests.changeProposer)
-    this.#proposer.propose(leads, this.#time.beganMs, this.#store.appliedIndex)
+    this.#proposer.propose(isLeader, this.#time.beganMs, this.#store.appliedIndex)
   }
 
   #apply(ready: Ready): void {
-    this.#applier.take(ready, this.#store)
-    if (!this.members.tellTransport()) return
-    // Otherwise a member has only published its name and client URLs. A flush stops heartbeats, which on slow disks costs an election.
+    this.#applier.processBatch(ready, this.#store)
+    if (!this.members.syncTransport()) return
+    // Publishing a name and client URLs needs no flush. A flush pauses heartbeats, which on slow disks causes an election.
     const hasChange = ready.snapshot !== undefined || ready.committed.some(({ kind }) => kind === EntryKind.membership)
-    // Majorities are counted by it from now on, and a member may be gone for good: nobody may forget that it was committed.
-    if (hasChange || this.members.roster.isUnsaved) this.#flusher.request(() => {})
-    // A start judges by the checkpoint whether this member was removed, and whom to dial first.
+    // Majorities now depend on the change, and a removed member may never return, so the commit must survive a crash.
+    if (hasChange || this.members.bindings.isUnsaved) this.#flusher.request(() => {})
+    // Startup reads the checkpoint to learn whether this member was removed, and which peers to dial first.
     this.#checkpoints.request(() => {}, false)
   }
 
-  /** The core took the staged snapshot. Returns its generation, which this turn's write makes the one that counts. */
-  #switchTo(snapshot: SnapshotMeta): number {
+  /** Installs the staged snapshot that the core accepted. Returns its generation, which this iteration's write activates. */
+  #installSnapshot(snapshot: SnapshotMeta): number {
     const staged = this.#inbox.offer?.staged
     assert(staged !== undefined && staged.store.appliedIndex === snapshot.index, 'only a staged snapshot is installed')
     this.#store.install(staged.store)
-    this.members.installed(snapshot.membership)
-    this.#keeper.reset()
-    this.#applier.jumped(snapshot)
+    this.members.onSnapshotInstalled(snapshot.membership)
+    this.#retention.reset()
+    this.#applier.onSnapshotInstalled(snapshot)
     this.#log.info({ index: snapshot.index, term: snapshot.term }, 'installed a snapshot')
-    this.#inbox.settleOffer(true)
+    this.#inbox.resolveOffer(true)
     return staged.generation
   }
 }

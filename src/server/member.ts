@@ -110,7 +110,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   scrub.begin()
   testTime?.attend({ clusterId, replica, wake: driver.wake })
   const { store, members } = replica
-  const identityFile = new IdentityFile({ directory, clusterId, memberId: id, store, log, roster: members.roster })
+  const identityFile = new IdentityFile({ directory, clusterId, memberId: id, store, log, roster: members.bindings })
   const rewritten = (): void => {
     identityFile.renew()
     scrub.hurry()

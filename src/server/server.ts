@@ -62,7 +62,7 @@ async function isMemberDirectory(dataDir: string): Promise<boolean> {
   if (!existsSync(join(dataDir, 'db'))) return false
   const disk = await Database.open(resolve(dataDir))
   try {
-    return disk.facts.identity !== undefined
+    return disk.metadata.identity !== undefined
   } finally {
     await disk.close()
   }

@@ -5,8 +5,8 @@ import assert from 'node:assert'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Storage } from '../../src/disk/storage.ts'
 import { type Entry, memberId } from '../../src/raft/types.ts'
-import type { MemberState } from '../../src/replica/disk.ts'
-import { loneRoster } from '../../src/replica/membership/roster.ts'
+import type { StoredMemberState } from '../../src/replica/disk.ts'
+import { singleMemberBindings } from '../../src/replica/membership/binding-table.ts'
 import { saveState } from '../../src/replica/saving/save-state.ts'
 import { decodeCommand } from '../../src/store/commands/command-codec.ts'
 import { receiveState } from '../../src/store/saving/snapshot.ts'
@@ -33,7 +33,7 @@ async function formatted(makePlace: MakePlace) {
   const rig = {
     disk: await open(),
     store: new StateMachine(),
-    async restart(): Promise<MemberState> {
+    async restart(): Promise<StoredMemberState> {
       await rig.disk.close()
       rig.disk = await open()
       const state = await rig.disk.load()
@@ -44,7 +44,7 @@ async function formatted(makePlace: MakePlace) {
     async commit(log: readonly Entry[], isWhole = false): Promise<boolean> {
       for (const entry of log) rig.store.apply(entry, decodeCommand(entry.data))
       const hardState = { term: rig.store.appliedTerm, vote: undefined, commitIndex: rig.store.appliedIndex }
-      await rig.disk.write({ facts: { hardState }, entries: log }, true)
+      await rig.disk.write({ metadata: { hardState }, entries: log }, true)
       return rig.disk.checkpoint({ ...rig.store.captureCheckpoint(isWhole), membership: MEMBERSHIP })
     },
   }
@@ -67,7 +67,7 @@ function logContract(makePlace: MakePlace): void {
       makeEntry(2, 3, { seq: 2 ** 47 - 1, stampMs: 2 ** 50 }, setCommand('/ä', 'väl')),
       makeEntry(3, 2 ** 40, { origin: memberId('ffffffffffffffff') }, setCommand('/b', 'x'.repeat(700_000))),
     ]
-    await rig.disk.write({ facts: {}, entries: log }, true)
+    await rig.disk.write({ metadata: {}, entries: log }, true)
     expect(plain((await rig.restart()).raft.entries)).toEqual(plain(log))
   })
 
@@ -75,7 +75,7 @@ function logContract(makePlace: MakePlace): void {
     const rig = await formatted(makePlace)
     for (const vote of [memberId('b2'), undefined]) {
       const hardState = { term: 5, vote, commitIndex: 0 }
-      await rig.disk.write({ facts: { hardState } }, true)
+      await rig.disk.write({ metadata: { hardState } }, true)
       expect((await rig.restart()).raft.hardState).toStrictEqual(hardState)
     }
   })
@@ -83,37 +83,37 @@ function logContract(makePlace: MakePlace): void {
   test('lets later writes win, synced or not, also when nobody waits between them', async () => {
     const rig = await formatted(makePlace)
     const hardStates = Array.from({ length: 200 }, (_, term) => ({ term, vote: undefined, commitIndex: 0 }))
-    const writes = hardStates.map((hardState, at) => rig.disk.write({ facts: { hardState } }, at % 3 === 0))
-    expect(rig.disk.facts.hardState?.term).toBe(199)
-    await Promise.all([...writes, rig.disk.write({ facts: {} }, true)])
+    const writes = hardStates.map((hardState, at) => rig.disk.write({ metadata: { hardState } }, at % 3 === 0))
+    expect(rig.disk.metadata.hardState?.term).toBe(199)
+    await Promise.all([...writes, rig.disk.write({ metadata: {} }, true)])
     expect((await rig.restart()).raft.hardState.term).toBe(199)
   })
 
   test('keeps a fact until null takes it away', async () => {
     const rig = await formatted(makePlace)
-    const roster = loneRoster('f1', ME, 'd1')
-    await rig.disk.write({ facts: { roster, isRestored: true } }, true)
-    await rig.disk.write({ facts: { isRestored: null } }, true)
+    const roster = singleMemberBindings('f1', ME, 'd1')
+    await rig.disk.write({ metadata: { roster, isRestored: true } }, true)
+    await rig.disk.write({ metadata: { isRestored: null } }, true)
     await rig.restart()
-    expect([rig.disk.facts.roster, rig.disk.facts.isRestored]).toEqual([roster, undefined])
+    expect([rig.disk.metadata.roster, rig.disk.metadata.isRestored]).toEqual([roster, undefined])
   })
 
   test('forgets the tail that a write overwrites', async () => {
     const rig = await formatted(makePlace)
     for (const log of [entries(1, 3, 1), entries(4, 5, 1), entries(6, 9, 1), entries(5, 5, 2)]) {
-      await rig.disk.write({ facts: {}, entries: log }, true)
+      await rig.disk.write({ metadata: {}, entries: log }, true)
     }
     expect((await rig.restart()).raft.entries.map(({ term }) => term)).toEqual([1, 1, 1, 1, 2])
-    await rig.disk.write({ facts: {}, entries: entries(3, 3, 3) }, true)
+    await rig.disk.write({ metadata: {}, entries: entries(3, 3, 3) }, true)
     expect((await rig.restart()).raft.entries.map(({ term }) => term)).toEqual([1, 1, 3])
   })
 
   test('begins where it was trimmed, also in the middle of a write, and goes on in fresh files', async () => {
     const rig = await formatted(makePlace)
     await rig.commit(entries(1, 6, 1))
-    rig.disk.renewLog()
+    rig.disk.rotateLog()
     const logStart = { index: 4, term: 1, stampMs: 40, membership: MEMBERSHIP }
-    await rig.disk.write({ facts: { logStart }, entries: entries(7, 7, 1) }, true)
+    await rig.disk.write({ metadata: { logStart }, entries: entries(7, 7, 1) }, true)
     const { raft } = await rig.restart()
     expect([raft.logStart, plain(raft.entries)]).toEqual([logStart, plain(entries(5, 7, 1))])
   })
@@ -125,7 +125,7 @@ function stateContract(makePlace: MakePlace): void {
     async (isWhole) => {
       const rig = await formatted(makePlace)
       expect([await rig.commit(entries(1, 3, 1)), await rig.commit(entries(4, 5, 1), isWhole)]).toEqual([true, true])
-      await rig.disk.write({ facts: {}, entries: entries(6, 7, 1) }, true)
+      await rig.disk.write({ metadata: {}, entries: entries(6, 7, 1) }, true)
       const { raft, store } = await rig.restart()
       expect([store.digest(), store.marks]).toEqual([rig.store.digest(), rig.store.marks])
       expect([raft.membership, raft.entries.length]).toEqual([MEMBERSHIP, 7])
@@ -144,7 +144,7 @@ function stateContract(makePlace: MakePlace): void {
     const store = await receiveState(chunksOf(other.store), staging)
     const generation = await staging.finish({ ...store.captureCheckpoint(), membership: MEMBERSHIP })
     const { hardState, logStart } = loneState(store).raft
-    const switchOver = () => rig.disk.write({ facts: { hardState, logStart, generation }, startsAnew: true }, true)
+    const switchOver = () => rig.disk.write({ metadata: { hardState, logStart, generation }, startsAnew: true }, true)
     return { rig, other, switchOver }
   }
 
@@ -155,9 +155,9 @@ function stateContract(makePlace: MakePlace): void {
 
   test('is replaced by one write, and the log with it', async () => {
     const { rig, other, switchOver } = await staged()
-    await rig.disk.write({ facts: {}, entries: entries(4, 30, 1) }, true)
+    await rig.disk.write({ metadata: {}, entries: entries(4, 30, 1) }, true)
     await switchOver()
-    await rig.disk.write({ facts: {}, entries: entries(21, 21, 2) }, true)
+    await rig.disk.write({ metadata: {}, entries: entries(21, 21, 2) }, true)
     const { raft, store } = await rig.restart()
     expect([store.digest(), raft.logStart.index, plain(raft.entries)]).toEqual([
       other.store.digest(),
@@ -168,7 +168,7 @@ function stateContract(makePlace: MakePlace): void {
 
   test('keeps events that are held, also when it is replaced', async () => {
     const { rig, other, switchOver } = await staged()
-    const held = rig.disk.holdHistory()
+    const held = rig.disk.pinHistory()
     await switchOver()
     // It is done after the files that nothing refers to are deleted.
     await rig.disk.compact()

@@ -46,10 +46,10 @@ test('what was written is there after closing and opening again, unsynced facts 
   const directory = await scratchDir()
   const rig = await start(directory)
   await rig.do(command.set('/a', '1'))
-  await rig.disk.write({ facts: { isRestored: true } }, false)
+  await rig.disk.write({ metadata: { isRestored: true } }, false)
   await rig.disk.close()
   const { disk, store } = await start(directory)
-  expect([store.tree.find('/a')?.value, disk.facts.isRestored, disk.needsRepair]).toEqual(['1', true, false])
+  expect([store.tree.find('/a')?.value, disk.metadata.isRestored, disk.needsRepair]).toEqual(['1', true, false])
 })
 
 test('a directory that another process has open is refused, and says so', async () => {

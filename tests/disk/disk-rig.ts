@@ -7,7 +7,7 @@ import assert from 'node:assert'
 import { crc32 } from 'node:zlib'
 import type { Storage } from '../../src/disk/storage.ts'
 import { type Entry, EntryKind, type Membership, memberId, type SnapshotMeta } from '../../src/raft/types.ts'
-import type { MemberState } from '../../src/replica/disk.ts'
+import type { StoredMemberState } from '../../src/replica/disk.ts'
 import { saveState } from '../../src/replica/saving/save-state.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import { decodeCommand, encodeCommand } from '../../src/store/commands/command-codec.ts'
@@ -35,7 +35,7 @@ export function applyEntries(store: StateMachine, entries: readonly Entry[]): vo
 }
 
 /** The state of a disk. One that has none gets an empty one. */
-export async function loadOrFound(disk: Storage, options?: StoreOptions): Promise<MemberState> {
+export async function loadOrFound(disk: Storage, options?: StoreOptions): Promise<StoredMemberState> {
   const found = await disk.load(options)
   if (found !== undefined) return found
   const raft = {
@@ -82,7 +82,7 @@ export class DiskRig {
     const { appliedIndex } = this.store
     const entries = commands.map((one, at) => entryOf(appliedIndex + 1 + at, 1, Buffer.from(encodeCommand(one))))
     const hardState = { term: 1, vote: undefined, commitIndex: appliedIndex + entries.length }
-    await this.disk.write({ facts: { hardState }, entries }, true)
+    await this.disk.write({ metadata: { hardState }, entries }, true)
     applyEntries(this.store, entries)
   }
 
@@ -96,7 +96,7 @@ export class DiskRig {
   /** Writes a checkpoint, gives up the log that it holds, and waits until the files are deleted. */
   async trim(): Promise<void> {
     await this.save()
-    await this.disk.write({ facts: { logStart: startAt(this.store.appliedIndex, 1) } }, true)
+    await this.disk.write({ metadata: { logStart: startAt(this.store.appliedIndex, 1) } }, true)
     await this.disk.compact()
   }
 }

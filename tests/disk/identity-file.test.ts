@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { type ClusterNote, IdentityFile, readNote, writeNote } from '../../src/disk/identity-file.ts'
 import { memberId } from '../../src/raft/types.ts'
-import { loneRoster } from '../../src/replica/membership/roster.ts'
+import { singleMemberBindings } from '../../src/replica/membership/binding-table.ts'
 import { bootstrap } from '../../src/replica/start/bootstrap.ts'
 import { eventually } from '../support/eventually.ts'
 import { RecordedLog } from '../support/peer-members.ts'
@@ -36,7 +36,7 @@ test('a note is read as it was written; with any byte changed it is unreadable',
 test('the note of a running member follows its list of members', async () => {
   const directory = await scratchDir()
   const { raft, store } = bootstrap([{ name: 'a', peerUrls: ['http://127.0.0.1:1'] }], 'a', 'test', {})
-  const roster = { data: loneRoster('f1', raft.identity.memberId, 'd1') }
+  const roster = { data: singleMemberBindings('f1', raft.identity.memberId, 'd1') }
   const keeper = new IdentityFile({ directory, ...raft.identity, store, roster, log: new RecordedLog() })
   onTestFinished(() => keeper.stop())
   const noted = async () => {

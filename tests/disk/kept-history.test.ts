@@ -1,6 +1,6 @@
 /** Changes of keys without a TTL outlast the window of the watchers: on the disk, over a restart and in a snapshot. */
 import { expect, test } from 'vitest'
-import { readPast } from '../../src/replica/requests/past.ts'
+import { readPastEvents } from '../../src/replica/requests/past-events.ts'
 import type { Command, TransactionChange } from '../../src/store/commands/command.ts'
 import type { Event } from '../../src/store/events/event.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../src/store/options.ts'
@@ -24,10 +24,10 @@ async function begin(files = new MemoryFiles()): Promise<DiskRig> {
 }
 
 async function settingsIn(
-  ...[store, disk]: [Parameters<typeof readPast>[0], Parameters<typeof readPast>[1]]
+  ...[store, disk]: [Parameters<typeof readPastEvents>[0], Parameters<typeof readPastEvents>[1]]
 ): Promise<Event[]> {
   const all: Event[] = []
-  for await (const events of readPast(store, disk, Number.POSITIVE_INFINITY)) all.push(...events)
+  for await (const events of readPastEvents(store, disk, Number.POSITIVE_INFINITY)) all.push(...events)
   return all.filter(({ node }) => !node.key.startsWith('/s/')).reverse()
 }
 
@@ -90,7 +90,7 @@ test('one change for each checkpoint does not cost a file for each', async () =>
     await rig.trim()
   }
   expect(await settingsIn(rig.store, rig.disk)).toHaveLength(60)
-  expect(new Set(rig.disk.holdHistory().blocks.map(({ file }) => file)).size).toBeLessThanOrEqual(3)
+  expect(new Set(rig.disk.pinHistory().blocks.map(({ file }) => file)).size).toBeLessThanOrEqual(3)
 })
 
 test('the long values of a transaction are read back from the history', async () => {
@@ -109,7 +109,7 @@ async function withPurgedSecret(access?: Access) {
   await rig.do({ kind: 'raiseLevel', to: 3 }, setting('/c/other'), setting('/c/password', 'hunter2'))
   await rig.do({ ...command.remove('/c/password'), by })
   await rig.trim()
-  rig.disk.renewLog()
+  rig.disk.rotateLog()
   await rig.do({ kind: 'purge', key: '/c/password' })
   return { files, rig }
 }
@@ -117,7 +117,7 @@ async function withPurgedSecret(access?: Access) {
 test('a purged value leaves the disk when its last reader ends, with no further write', async () => {
   const { files, rig } = await withPurgedSecret()
   const hasSecret = () => [...files.files.values()].some((bytes) => bytes.includes('hunter2'))
-  const readers = [rig.disk.holdHistory(), rig.disk.holdHistory()]
+  const readers = [rig.disk.pinHistory(), rig.disk.pinHistory()]
   await rig.save(true)
   await rig.trim()
   for (const reader of readers) {
@@ -139,7 +139,7 @@ test.each([
       land()
     },
   })
-  const reader = rig.disk.holdHistory()
+  const reader = rig.disk.pinHistory()
   isFailing = true
   await expect(rig.save(isWhole)).rejects.toThrow('I/O error')
   reader.release()

@@ -9,7 +9,7 @@ import { setImmediate as nextPass } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { Storage } from '../../src/disk/storage.ts'
 import type { Entry } from '../../src/raft/types.ts'
-import type { FactChanges, LogWrite } from '../../src/replica/disk.ts'
+import type { LogMetadataChanges, LogWrite } from '../../src/replica/disk.ts'
 import { encodeCommand } from '../../src/store/commands/command-codec.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../src/store/options.ts'
 import { receiveState, sendState } from '../../src/store/saving/snapshot.ts'
@@ -92,7 +92,7 @@ class Run {
 
   async #load(): Promise<void> {
     const { raft, store } = await loadOrFound(this.#disk, OPTIONS)
-    const { number } = (this.#disk.facts.application ?? { number: 0 }) as { number: number }
+    const { number } = (this.#disk.metadata.application ?? { number: 0 }) as { number: number }
     const version = this.#versions.find((one) => one.number === number)
     assert(version !== undefined, `write ${this.#versions[0]?.number} was answered, and the log ends with ${number}`)
     const { entries, term, commitIndex, startIndex } = version
@@ -112,7 +112,7 @@ class Run {
   }
 
   #referredSegments(): number {
-    const { blocks, release } = this.#disk.holdHistory()
+    const { blocks, release } = this.#disk.pinHistory()
     release()
     return new Set(blocks.flatMap(({ segments }) => segments)).size
   }
@@ -124,7 +124,7 @@ class Run {
     else if (way < 35) this.#begin('trim', () => this.#trim())
     else if (way < 38) this.#begin('read', () => this.#read())
     else if (way < 39) this.#begin('snapshot', () => this.#install())
-    else this.#disk.renewLog()
+    else this.#disk.rotateLog()
   }
 
   /** One of each name at a time. */
@@ -141,8 +141,8 @@ class Run {
     const version = { ...this.#latest, ...change, number: this.#latest.number + 1 }
     const { number, term, commitIndex } = version
     this.#versions.push(version)
-    const facts: FactChanges = { application: { number }, hardState: { term, vote: undefined, commitIndex } }
-    await this.#disk.write({ ...more, facts: { ...facts, ...more.facts } }, true)
+    const facts: LogMetadataChanges = { application: { number }, hardState: { term, vote: undefined, commitIndex } }
+    await this.#disk.write({ ...more, metadata: { ...facts, ...more.metadata } }, true)
     this.#versions = this.#versions.filter((one) => one.number >= number)
     applyEntries(this.#store, version.entries.slice(0, commitIndex))
   }
@@ -187,13 +187,13 @@ class Run {
     if (index <= startIndex) return
     await this.#write(
       { startIndex: index },
-      { facts: { logStart: startAt(index, (entries[index - 1] as Entry).term) } },
+      { metadata: { logStart: startAt(index, (entries[index - 1] as Entry).term) } },
     )
   }
 
   /** Reads the history of this moment some steps later. */
   async #read(): Promise<void> {
-    const held = this.#disk.holdHistory()
+    const held = this.#disk.pinHistory()
     const { clearedTo } = this.#store.history
     const events = await eventsOn(held, clearedTo)
     for (let turn = 0; turn < 5; turn += 1) await new Promise<void>((done) => this.#waiting.push(done))
@@ -220,7 +220,7 @@ class Run {
     this.seen.snapshots += 1
     const facts = { generation, logStart: startAt(index, staged.appliedTerm) }
     const change = { entries: entries.slice(0, index), term, commitIndex: index, startIndex: index }
-    await this.#write(change, { facts, startsAnew: true })
+    await this.#write(change, { metadata: facts, startsAnew: true })
   }
 }
 

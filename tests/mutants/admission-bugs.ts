@@ -3,9 +3,9 @@ import type { Bug } from './bug.ts'
 
 const DECIDE = 'src/replica/admission/decide.ts'
 const ENROLL = 'src/replica/admission/enroll.ts'
-const CHARTER = 'src/replica/admission/charter.ts'
+const CHARTER = 'src/replica/admission/bootstrap-config.ts'
 const FORCE = 'src/replica/start/force-new-cluster.ts'
-const ROSTER = 'src/replica/membership/roster.ts'
+const ROSTER = 'src/replica/membership/binding-table.ts'
 
 const BUGS: readonly Bug[] = [
   {
@@ -18,24 +18,24 @@ const BUGS: readonly Bug[] = [
   {
     name: 'an empty member that hears nobody takes that for a first start',
     file: CHARTER,
-    find: 'if (size === 1) return { chosen: fresh }',
-    put: 'if (others.length === 0) return { chosen: fresh }',
+    find: 'if (size === 1) return { chosen: newConfig }',
+    put: 'if (others.length === 0) return { chosen: newConfig }',
     risks: 'progress',
   },
   {
     name: 'a survivor follows the members of another founding',
     file: ROSTER,
-    find: "if (!isSameFounding(ours, theirs)) return 'founding'",
+    find: "if (!isSameIncarnation(ours, theirs)) return 'founding'",
     put: 'if (theirs.founding !== ours.founding) return undefined',
     risks: 'data',
   },
   {
     name: 'a member that an operator removed adds itself back',
-    file: 'src/replica/admission/seats.ts',
+    file: 'src/replica/admission/join-handler.ts',
     find: '    const isReplaced = disks[successor] === disk && !members.isRemoved(successor)\n',
     put:
       '    const isReplaced = !members.isRemoved(successor)\n' +
-      "    if (isReplaced) await change(parts, { kind: 'add', id: successor, peerUrls: wish.peerUrls })\n",
+      "    if (isReplaced) await changeMembers(parts, { kind: 'add', id: successor, peerUrls: request.peerUrls })\n",
     risks: 'progress',
   },
   {
@@ -55,23 +55,23 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'the roster is not written to the disk',
-    file: 'src/replica/turn/turn.ts',
-    find: 'if (roster !== undefined) facts.roster',
-    put: 'if (roster?.hadOlder === true) facts.roster',
+    file: 'src/replica/iteration/disk-write.ts',
+    find: 'if (roster !== undefined) metadata.roster',
+    put: 'if (roster?.hadOlder === true) metadata.roster',
     risks: 'data',
     test: 'tests/replica/membership/roster.test.ts',
   },
   {
     name: 'a member is looked for only where the list says',
     file: 'src/replica/membership/addresses.ts',
-    find: '[...reached, ...listed, ...further]',
+    find: '[...reached, ...listed, ...extra]',
     put: '[...reached, ...listed]',
     risks: 'progress',
   },
   {
     name: 'a member that was away while its leader moved does not find it again',
     file: 'src/server/cluster/handshakes.ts',
-    find: '    members.mayBeAt(from, peerUrls)\n',
+    find: '    members.suggestUrls(from, peerUrls)\n',
     put: '',
     risks: 'progress',
     test: 'tests/server/cluster/handshakes.test.ts',
@@ -79,8 +79,8 @@ const BUGS: readonly Bug[] = [
   {
     name: 'emptied members found a cluster beside a survivor that went on alone',
     file: DECIDE,
-    find: "('listing' in answer ? [answer] : [])",
-    put: "('listing' in answer && answer.listing.members.length > 1 ? [answer] : [])",
+    find: "('listing' in probe ? [probe] : [])",
+    put: "('listing' in probe && probe.listing.members.length > 1 ? [probe] : [])",
     risks: 'data',
   },
   {
@@ -114,8 +114,8 @@ const BUGS: readonly Bug[] = [
   {
     name: 'only the sitting leader knows that a member was rolled back',
     file: 'src/replica/membership/members.ts',
-    find: 'if (found !== undefined) this.roster.noteRolledBack(found)',
-    put: 'if (found !== undefined) this.#lost.add(found)',
+    find: 'if (lostVoter !== undefined) this.bindings.markRolledBack(lostVoter)',
+    put: 'if (lostVoter !== undefined) this.#lost.add(lostVoter)',
     risks: 'data',
   },
 ]

@@ -4,9 +4,9 @@ import type { Bug } from './bug.ts'
 const REPLICA = 'src/replica/replica.ts'
 const DRIVER = 'src/replica/driver.ts'
 const WAITERS = 'src/replica/requests/waiters.ts'
-const TURN = 'src/replica/turn/turn.ts'
+const TURN = 'src/replica/iteration/disk-write.ts'
 const CHECKPOINTS = 'src/replica/saving/checkpoints.ts'
-const TIME_OF_TURNS = 'src/replica/turn/turn-time.ts'
+const TIME_OF_TURNS = 'src/replica/iteration/iteration-clock.ts'
 const SNAPSHOTS = 'src/replica/saving/snapshots.ts'
 const STEWARDSHIP = 'src/replica/leader/learner-promotion.ts'
 
@@ -14,8 +14,8 @@ const ANSWERS: readonly Bug[] = [
   {
     name: 'a write that may still be applied is called refused',
     file: WAITERS,
-    find: "waiter.proposedTerm === 0 ? 'MUSTER_NO_LEADER' : explain(waiter)",
-    put: "waiter.proposedTerm <= 0 || explain(waiter) !== undefined ? 'MUSTER_NO_LEADER' : explain(waiter)",
+    find: "waiter.proposedTerm === 0 ? 'MUSTER_NO_LEADER' : timeoutCode(waiter)",
+    put: "waiter.proposedTerm <= 0 || timeoutCode(waiter) !== undefined ? 'MUSTER_NO_LEADER' : timeoutCode(waiter)",
     risks: 'data',
   },
   {
@@ -48,25 +48,25 @@ const ANSWERS: readonly Bug[] = [
   },
   {
     name: 'reads that a snapshot covers are never answered',
-    file: 'src/replica/turn/applier.ts',
+    file: 'src/replica/iteration/applier.ts',
     find: '    waiters.applied(snapshot.index)\n',
     put: '',
     risks: 'progress',
-    seenToo: 'tests/replica/turn/applier.test.ts',
+    seenToo: 'tests/replica/iteration/applier.test.ts',
   },
   {
     name: 'a dropped read is asked for again at once, for ever',
     file: WAITERS,
-    find: 'this.#dropped.push(...batch.reads)',
-    put: 'this.#unasked.push(...batch.reads)',
+    find: 'this.#droppedReads.push(...batch.reads)',
+    put: 'this.#unsubmittedReads.push(...batch.reads)',
     risks: 'progress',
     regression: { seed: 4, kind: 'changing' },
   },
   {
     name: 'a client is answered with the outcome of somebody else',
-    file: 'src/replica/turn/applier.ts',
-    find: 'const own = entry.origin === this.#parts.id',
-    put: 'const own = entry.origin !== undefined',
+    file: 'src/replica/iteration/applier.ts',
+    find: 'const isOwn = entry.origin === this.#parts.id',
+    put: 'const isOwn = entry.origin !== undefined',
     risks: 'data',
   },
   {
@@ -89,31 +89,31 @@ const DISK: readonly Bug[] = [
   {
     name: 'a vote is not written to the log',
     file: TURN,
-    find: 'facts.hardState = ready.hardState',
-    put: 'facts.hardState = { ...ready.hardState, vote: undefined }',
+    find: 'metadata.hardState = ready.hardState',
+    put: 'metadata.hardState = { ...ready.hardState, vote: undefined }',
     risks: 'data',
-    seenToo: 'tests/replica/turn/turn.test.ts',
+    seenToo: 'tests/replica/iteration/turn.test.ts',
   },
   {
     name: 'the log is trimmed beyond the checkpoint',
     file: TURN,
-    find: 'keeper.trimTo(raft.retainAfterIndex, checkpoints.savedIndex,',
-    put: 'keeper.trimTo(raft.retainAfterIndex, this.#parts.store.appliedIndex,',
+    find: 'retention.trimTo(raft.retainAfterIndex, checkpoints.savedIndex,',
+    put: 'retention.trimTo(raft.retainAfterIndex, this.#parts.store.appliedIndex,',
     risks: 'data',
-    seenToo: 'tests/replica/turn/turn.test.ts',
+    seenToo: 'tests/replica/iteration/turn.test.ts',
   },
   {
     name: 'a checkpoint counts as soon as it is cut',
     file: CHECKPOINTS,
-    find: '    this.#underWay += 1\n',
-    put: '    this.#underWay += 1\n    this.#savedIndex = cut.marks.appliedIndex\n',
+    find: '    this.#inProgress += 1\n',
+    put: '    this.#inProgress += 1\n    this.#savedIndex = data.marks.appliedIndex\n',
     risks: 'data',
     seenToo: 'tests/replica/saving/checkpoints.test.ts',
   },
   {
     name: 'a checkpoint that failed is followed by one that has only the later changes',
     file: CHECKPOINTS,
-    find: '      this.#needsWhole = true\n',
+    find: '      this.#needsFull = true\n',
     put: '',
     risks: 'data',
     test: 'tests/replica/saving/checkpoints.test.ts',
@@ -121,14 +121,14 @@ const DISK: readonly Bug[] = [
   {
     name: 'the log goes on after a snapshot as if nothing lay between',
     file: TURN,
-    find: '      facts.logStart = ready.snapshot\n',
+    find: '      metadata.logStart = ready.snapshot\n',
     put: '',
     risks: 'data',
   },
   {
     name: 'a change of the members that counts already may be forgotten in a crash',
     file: REPLICA,
-    find: '    if (hasChange || this.members.roster.isUnsaved) this.#flusher.request(() => {})\n    // A start judges by the checkpoint whether this member was removed, and recipient to dial first.\n    this.#checkpoints.request(() => {}, false)\n',
+    find: '    if (hasChange || this.members.bindings.isUnsaved) this.#flusher.request(() => {})\n    // A start judges by the checkpoint whether this member was removed, and recipient to dial first.\n    this.#checkpoints.request(() => {}, false)\n',
     put: '',
     risks: 'data',
     seenToo: 'tests/replica/membership/members.test.ts',
@@ -172,14 +172,14 @@ const TIME: readonly Bug[] = [
   {
     name: 'a write beside an open turn is stamped with the time of that turn',
     file: TIME_OF_TURNS,
-    find: '    this.#moveClock(atMs)\n',
+    find: '    this.#advanceClock(atMs)\n',
     put: '',
     risks: 'data',
   },
   {
     name: 'a leader goes on beside its disk with members that the disk does not have yet',
-    file: 'src/replica/turn/overlap.ts',
-    find: ' || flusher.isUnderWay',
+    file: 'src/replica/iteration/overlap.ts',
+    find: ' || flusher.isInProgress',
     put: '',
     risks: 'data',
   },
@@ -226,8 +226,8 @@ const MEMBERS: readonly Bug[] = [
   {
     name: 'a removed member is let go at once',
     file: STEWARDSHIP,
-    find: 'if (nowMs - sinceMs >= farewellMs)',
-    put: 'if (nowMs - sinceMs >= Math.min(farewellMs, 0))',
+    find: 'if (nowMs - sinceMs >= removalGraceMs)',
+    put: 'if (nowMs - sinceMs >= Math.min(removalGraceMs, 0))',
     risks: 'progress',
     seenToo: 'tests/replica/leader/learner-promotion.test.ts',
   },

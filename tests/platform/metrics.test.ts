@@ -48,7 +48,7 @@ test('writes to the disk are counted by how long they took, and only those that 
   write.mockRejectedValueOnce(new Error('full'))
   await expect(disk.write(inTerm(4), true)).rejects.toThrow('full')
   expect(write.mock.calls.map(([, sync]) => sync)).toEqual([true, false, true])
-  expect(disk.facts.hardState?.term).toBe(3)
+  expect(disk.metadata.hardState?.term).toBe(3)
   await real.close()
   const lines = (await metrics.text()).split('\n')
   expect(lines).toContain('etcd_disk_wal_fsync_duration_seconds_count 1')

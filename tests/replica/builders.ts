@@ -6,12 +6,12 @@ import { RAFT_DEFAULTS } from '../../src/raft/config.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { Ready } from '../../src/raft/ready.ts'
 import { type Entry, EntryKind, memberId } from '../../src/raft/types.ts'
-import { loneRoster } from '../../src/replica/membership/roster.ts'
+import type { DiskWrite } from '../../src/replica/iteration/disk-write.ts'
+import { singleMemberBindings } from '../../src/replica/membership/binding-table.ts'
 import type { ReplicaParts, ReplicaSettings } from '../../src/replica/parts.ts'
 import { Replica } from '../../src/replica/replica.ts'
-import type { WriteAnswer, WriteWaiter } from '../../src/replica/requests/waiters.ts'
+import type { ReplicaWriteResult, WriteWaiter } from '../../src/replica/requests/waiters.ts'
 import { bootstrap } from '../../src/replica/start/bootstrap.ts'
-import type { DiskWrite } from '../../src/replica/turn/turn.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import { encodeCommand } from '../../src/store/commands/command-codec.ts'
 
@@ -51,8 +51,8 @@ export function batch(fields: Partial<Ready>): Ready {
 export function makeWaiter(
   seq: number,
   deadlineMs = 1000,
-): WriteWaiter & { readonly command: Command; readonly heard: WriteAnswer[] } {
-  const heard: WriteAnswer[] = []
+): WriteWaiter & { readonly command: Command; readonly heard: ReplicaWriteResult[] } {
+  const heard: ReplicaWriteResult[] = []
   const command = setCommand(`/k/${seq}`)
   const { kind, origin, data, checksum } = makeEntry(seq, 0, {}, command)
   const proposal = { kind, origin, seq, data, checksum }
@@ -68,7 +68,7 @@ export function makeReplica(names = ['a'], more: Partial<ReplicaParts> & { setti
   const parts: ReplicaParts = {
     settings: makeSettings(fresh.raft.identity.memberId),
     restored: fresh.raft,
-    roster: loneRoster('f1', fresh.raft.identity.memberId, 'd1'),
+    roster: singleMemberBindings('f1', fresh.raft.identity.memberId, 'd1'),
     store: fresh.store,
     transport: { send: (messages) => sent.push(...messages), setRemotes: () => {}, sendSnapshot: () => {} },
     clock: { monotonicMs: () => nowMs, wallMs: () => 1_800_000_000_000 + nowMs },
@@ -89,10 +89,10 @@ export function makeSettings(id = ME, more: Partial<ReplicaSettings> = {}): Repl
     log: { entriesMax: 100, bytesMax: 1024 * 1024 },
     requestsMax: 10,
     requestBytesMax: 1_000_000,
-    large: { smallBytesMax: 10_000, togetherBytesMax: 50_000, heldBytesMax: 200_000, restShare: 2, restMsMax: 100 },
+    large: { smallBytesMax: 10_000, batchBytesMax: 50_000, heldBytesMax: 200_000, pauseFactor: 2, pauseMsMax: 100 },
     requestMsMax: 1000,
-    awayMsMax: 1000,
-    farewellMs: 1000,
+    electionTimeoutMs: 1000,
+    removalGraceMs: 1000,
     inboxMax: 10,
     checkpoint: { entries: 10, bytes: 1024 * 1024 },
     ...more,
@@ -104,10 +104,10 @@ export function turns(replica: Replica): DiskWrite[] {
   const writes: DiskWrite[] = []
   for (let turn = 0; turn < 100; turn++) {
     const write = replica.poll()
-    replica.answer()
+    replica.flushResults()
     if (write === undefined) return writes
     replica.written()
-    write.checkpoint?.ended(true)
+    write.checkpoint?.onFinished(true)
     writes.push(write)
   }
   throw new Error('a replica does not come to rest')

@@ -2,10 +2,10 @@
 import assert from 'node:assert'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
-import type { MemberState } from '../../src/replica/disk.ts'
+import type { StoredMemberState } from '../../src/replica/disk.ts'
 import { Driver } from '../../src/replica/driver.ts'
 import type { ReplicaParts, ReplicaSettings } from '../../src/replica/parts.ts'
-import type { WriteAnswer } from '../../src/replica/requests/waiters.ts'
+import type { ReplicaWriteResult } from '../../src/replica/requests/waiters.ts'
 import { saveState } from '../../src/replica/saving/save-state.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import { MemoryFiles } from '../support/memory-files.ts'
@@ -58,9 +58,9 @@ export async function startDriven(changed: Partial<ReplicaSettings> = {}, more: 
     return driver.stop()
   })
   driver.start(replica)
-  const write = (path: string) => new Promise<WriteAnswer>((resolve) => replica.write(setCommand(path), resolve))
+  const write = (path: string) => new Promise<ReplicaWriteResult>((resolve) => replica.write(setCommand(path), resolve))
   /** What a start would read after a power cut in this moment. */
-  const restart = async (): Promise<MemberState> => {
+  const restart = async (): Promise<StoredMemberState> => {
     const state = await (await new MemoryFiles().copyFrom(files).open()).load()
     assert(state !== undefined, 'a state was saved')
     return state

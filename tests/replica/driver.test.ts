@@ -4,8 +4,8 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { InstallSnapshot } from '../../src/raft/message.ts'
 import type { Driver } from '../../src/replica/driver.ts'
 import type { Replica } from '../../src/replica/replica.ts'
-import type { WriteAnswer } from '../../src/replica/requests/waiters.ts'
-import type { OutgoingSnapshot } from '../../src/replica/saving/snapshots.ts'
+import type { ReplicaWriteResult } from '../../src/replica/requests/waiters.ts'
+import type { OpenedSnapshot } from '../../src/replica/saving/snapshots.ts'
 import { received } from '../support/saved-store.ts'
 import { setCommand } from './builders.ts'
 import { startDriven, until } from './driven.ts'
@@ -17,7 +17,7 @@ describe('the driver', () => {
     vi.useFakeTimers({ toFake: ['setTimeout'] })
     onTestFinished(() => void vi.useRealTimers())
     const counts = [5, 6, 7, 7, 7, 7].map((commitIndex) => {
-      driver.later(commitIndex)
+      driver.scheduleCommitBroadcast(commitIndex)
       vi.advanceTimersByTime(1)
       return told.mock.calls.length
     })
@@ -27,7 +27,7 @@ describe('the driver', () => {
   test('answers writes, also those that are asked from inside an answer', async () => {
     const { replica, write } = await startDriven()
     expect(await write('/a')).toMatchObject({ ok: true })
-    const second = await new Promise<WriteAnswer>((resolve) => {
+    const second = await new Promise<ReplicaWriteResult>((resolve) => {
       replica.write(setCommand('/b'), () => replica.write(setCommand('/c'), resolve))
     })
     expect(second).toMatchObject({ ok: true, event: { node: { key: '/c' } } })
@@ -112,7 +112,7 @@ function offerOf({ id, term, members: { membership } }: Replica): InstallSnapsho
   return { kind: 'installSnapshot', from: id, to: id, term, snapshot }
 }
 
-async function opened(driver: Driver, replica: Replica): Promise<OutgoingSnapshot> {
+async function opened(driver: Driver, replica: Replica): Promise<OpenedSnapshot> {
   const outgoing = await driver.openSnapshot(offerOf(replica))
   if (outgoing === undefined) throw new Error('the term of the offer is not over')
   return outgoing

@@ -23,7 +23,7 @@ function hanging() {
   const heard: unknown[] = []
   made.replica.write(setCommand('/before'), (answer) => heard.push(answer))
   expect(made.replica.poll()).toMatchObject({ sync: true })
-  made.replica.answer()
+  made.replica.flushResults()
   return { ...made, heard }
 }
 

@@ -1,6 +1,6 @@
 /** One replica, turn by turn, without a cluster around it. */
 import { describe, expect, test } from 'vitest'
-import type { WriteAnswer } from '../../src/replica/requests/waiters.ts'
+import type { ReplicaWriteResult } from '../../src/replica/requests/waiters.ts'
 import { makeReplica, makeSettings, setCommand, turns } from './builders.ts'
 
 function lone(settings = makeSettings()) {
@@ -13,14 +13,14 @@ describe('a lone member', () => {
     const { replica } = makeReplica()
     turns(replica)
     expect(replica.roleView.role).toBe('leader')
-    const heard: WriteAnswer[] = []
+    const heard: ReplicaWriteResult[] = []
     replica.write(setCommand('/a'), (answer) => heard.push(answer))
     expect(replica.poll()).toMatchObject({ sync: true })
-    replica.answer()
+    replica.flushResults()
     expect(heard).toEqual([])
     replica.written()
     expect(replica.poll()).toMatchObject({ sync: false })
-    replica.answer()
+    replica.flushResults()
     expect(heard).toMatchObject([{ ok: true }])
     replica.written()
   })
@@ -37,7 +37,7 @@ describe('a lone member', () => {
 
   test('refuses past its limit, and once it stops', () => {
     const { replica } = lone()
-    const heard: WriteAnswer[] = []
+    const heard: ReplicaWriteResult[] = []
     for (let i = 0; i < 11; i++) replica.write(setCommand('/a'), (answer) => heard.push(answer))
     expect(heard).toEqual([{ ok: false, condition: 'MUSTER_OVERLOADED', limit: 'inFlightMax' }])
     expect(replica.waiting).toBe(10)
@@ -88,7 +88,7 @@ describe('one of three', () => {
     if (from === undefined) return
     replica.receive([{ kind: 'vote', from, to: replica.id, term: 3, lastIndex: 1, lastTerm: 0, transfer: false }])
     expect(replica.poll()).toMatchObject({ sync: true })
-    replica.answer()
+    replica.flushResults()
     expect(sent).toEqual([])
     replica.written()
     expect(sent).toMatchObject([{ kind: 'voteReply', to: from, granted: true, term: 3 }])
@@ -96,7 +96,7 @@ describe('one of three', () => {
 
   test('keeps a write until there is a leader, or says that there was none', () => {
     const { replica, pass } = makeReplica(['a', 'b', 'c'])
-    const heard: WriteAnswer[] = []
+    const heard: ReplicaWriteResult[] = []
     replica.write(setCommand('/a'), (answer) => heard.push(answer))
     turns(replica)
     pass(999)

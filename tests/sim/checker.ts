@@ -7,8 +7,8 @@
 import type { Message } from '../../src/raft/message.ts'
 import type { RaftStatus } from '../../src/raft/raft.ts'
 import type { Entry, MemberId } from '../../src/raft/types.ts'
-import type { ConditionCode } from '../../src/replica/ports.ts'
-import type { DiskWrite } from '../../src/replica/turn/turn.ts'
+import type { DiskWrite } from '../../src/replica/iteration/disk-write.ts'
+import type { RequestFailureCode } from '../../src/replica/ports.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import type { Outcome } from '../../src/store/commands/outcome.ts'
 import type { Event } from '../../src/store/events/event.ts'
@@ -49,7 +49,7 @@ export interface Write {
   /** What was known to be in the log when it was asked: its place must come after that. */
   readonly floorIndex: number
   /** Undefined while nothing was heard. */
-  answer: Outcome | ConditionCode | undefined
+  answer: Outcome | RequestFailureCode | undefined
   /** Where it stands in the log, once somebody applied it. */
   appliedIndex: number | undefined
 }

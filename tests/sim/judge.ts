@@ -6,7 +6,7 @@
 import type { Message } from '../../src/raft/message.ts'
 import type { RaftStatus } from '../../src/raft/raft.ts'
 import type { Entry } from '../../src/raft/types.ts'
-import type { DiskWrite } from '../../src/replica/turn/turn.ts'
+import type { DiskWrite } from '../../src/replica/iteration/disk-write.ts'
 import type { Event } from '../../src/store/events/event.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import type { Checker, EndState, QuorumRead, TurnView, WatchedMember, Write } from './checker.ts'

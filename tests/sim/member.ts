@@ -10,14 +10,14 @@ import type { Log } from '../../src/platform/logger.ts'
 import { isMember } from '../../src/raft/membership.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { MemberId } from '../../src/raft/types.ts'
-import type { MemberState } from '../../src/replica/disk.ts'
+import type { StoredMemberState } from '../../src/replica/disk.ts'
 import { Driver } from '../../src/replica/driver.ts'
-import { loneRoster } from '../../src/replica/membership/roster.ts'
+import type { DiskWrite } from '../../src/replica/iteration/disk-write.ts'
+import { singleMemberBindings } from '../../src/replica/membership/binding-table.ts'
 import type { Transport } from '../../src/replica/ports.ts'
 import { Replica } from '../../src/replica/replica.ts'
 import { saveState } from '../../src/replica/saving/save-state.ts'
-import { refound } from '../../src/replica/start/force-new-cluster.ts'
-import type { DiskWrite } from '../../src/replica/turn/turn.ts'
+import { toSingleMemberCluster } from '../../src/replica/start/force-new-cluster.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import type { WatchedMember } from './checker.ts'
 import type { SimMachineClock } from './clocks.ts'
@@ -81,7 +81,7 @@ export class SimMember implements WatchedMember {
   #lives = 0
   #running: Running | undefined
   /** Its first state, until that is on its disk. */
-  #fresh: MemberState | undefined
+  #fresh: StoredMemberState | undefined
   /** How many turns were taken at which moment. */
   #turns = { atMs: 0, count: 0 }
 
@@ -121,13 +121,13 @@ export class SimMember implements WatchedMember {
   }
 
   /** Its first start writes this to the disk, as `server/start/start-state.ts` does. */
-  format(fresh: MemberState): void {
+  format(fresh: StoredMemberState): void {
     this.#fresh = fresh
   }
 
   /** Which saved state counts; another one after each snapshot. */
   get generation(): number | undefined {
-    return this.#running?.storage.facts.generation
+    return this.#running?.storage.metadata.generation
   }
 
   /** What its disk holds becomes a cluster of its own, as `server/start/start-state.ts` has it with `--force-new-cluster`. */
@@ -136,7 +136,7 @@ export class SimMember implements WatchedMember {
     const disk = await this.disk.offline()
     const state = await disk.load({ history: settings().history })
     if (state === undefined) throw new TypeError('a member is formatted before it is refounded')
-    await saveState(disk, { ...state, raft: refound(state.raft, state.store, peerUrls, timeline.nowMs) })
+    await saveState(disk, { ...state, raft: toSingleMemberCluster(state.raft, state.store, peerUrls, timeline.nowMs) })
     await disk.close()
   }
 
@@ -157,7 +157,7 @@ export class SimMember implements WatchedMember {
     const state = await disk.load(storeOptions)
     if (state === undefined) throw new TypeError('a member is formatted before it starts')
     const { raft: restored, store } = state
-    this.platter.begin(disk.facts, restored)
+    this.platter.begin(disk.metadata, restored)
     if (store.members.isRemoved(this.id) && !isMember(restored.membership, this.id)) return false
     this.#life = ++this.#lives
     judge.started(this, store, restored.entries, () => timeline.nowMs)
@@ -166,7 +166,7 @@ export class SimMember implements WatchedMember {
       settings: replicaSettings(settings, this.id, random.float),
       restored,
       // Disks keep their ids here. `lifecycle/` is where they do not.
-      roster: loneRoster('f1', this.id, 'd1'),
+      roster: singleMemberBindings('f1', this.id, 'd1'),
       store,
       transport: {
         send: (messages) => this.#parts.network.send(messages.filter(({ to }) => this.#mayReach(to))),
@@ -177,7 +177,7 @@ export class SimMember implements WatchedMember {
       log,
       firstSeq: this.#lives * SEQS_PER_LIFE + 1,
       wake: driver.wake,
-      later: driver.later,
+      scheduleCommitBroadcast: driver.scheduleCommitBroadcast,
       agreedLevel: this.#parts.agreedLevel,
       removed: () => this.#parts.removed(this),
     })
@@ -236,7 +236,7 @@ export class SimMember implements WatchedMember {
   deliver(messages: readonly Message[]): void {
     this.when((replica) => {
       const welcome = messages.filter(({ from }) => {
-        return replica.members.isServed(from) || !replica.store.members.isRemoved(from)
+        return replica.members.receivesLog(from) || !replica.store.members.isRemoved(from)
       })
       for (const message of welcome) {
         this.#guests.add(message.from)
@@ -268,7 +268,7 @@ export class SimMember implements WatchedMember {
       if (role !== 'leader' && replica.roleView.role === 'leader') moment('elected')
       else if (role === 'leader' && replica.commitIndex > commitIndex) moment('committed')
       if (membership !== members.membership) moment('changed')
-      if (!replica.members.isServed(this.id)) this.#parts.letGo(this)
+      if (!replica.members.receivesLog(this.id)) this.#parts.letGo(this)
       const status = replica.status()
       if (write !== undefined) judge.turned(this, write, status, timeline.nowMs)
       judge.polled(this, status, timeline.nowMs)

@@ -8,7 +8,7 @@
 import type { MemberId } from '../../src/raft/types.ts'
 import type { MemberRequest } from '../../src/replica/membership/member-entry.ts'
 import { addedMemberId } from '../../src/replica/start/bootstrap.ts'
-import { joining } from '../../src/replica/start/joining.ts'
+import { joiningState } from '../../src/replica/start/joining.ts'
 import { type AskedChange, ChangesChecker } from './checkers/changes.ts'
 import type { SimMember } from './member.ts'
 import type { Prng } from './prng.ts'
@@ -85,7 +85,7 @@ export class Operator {
     this.#ask({ kind: 'add', id, peerUrls }, (through) => {
       const listed = through.replica?.store.members
       if (listed?.get(id) === undefined) return false
-      const fresh = joining('c', id, listed.list(), { history: this.#world.settings.history })
+      const fresh = joiningState('c', id, listed.list(), { history: this.#world.settings.history })
       this.#disturb(this.#world.enlist(name, id, fresh))
       this.#publish(name, id)
       return true
@@ -145,7 +145,7 @@ export class Operator {
         const { replica } = other
         const isReached = !network.isCut(victim.id, other.id) && !network.isCut(other.id, victim.id)
         if (replica === undefined || other.isPaused || !isReached || !victim.isUp || victim.isPaused) return false
-        return replica.store.members.isRemoved(victim.id) && !replica.members.isServed(victim.id)
+        return replica.store.members.isRemoved(victim.id) && !replica.members.receivesLog(victim.id)
       })
       if (isTold) this.#world.retire(victim)
       else this.#turnAwayLater(victim)

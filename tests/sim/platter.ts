@@ -8,14 +8,14 @@ import { basename } from 'node:path'
 import { readSegment, segmentsIn } from '../../src/disk/wal/record.ts'
 import { appendEntries, withChanges } from '../../src/disk/wal/recover.ts'
 import type { Entry } from '../../src/raft/types.ts'
-import type { Facts, RaftState } from '../../src/replica/disk.ts'
+import type { LogMetadata, StoredRaftState } from '../../src/replica/disk.ts'
 
 export class Platter {
-  facts: Facts = {}
+  facts: LogMetadata = {}
   #entries: Entry[] = []
 
   /** A process has read this, and synced it. */
-  begin(facts: Facts, { entries }: RaftState): void {
+  begin(facts: LogMetadata, { entries }: StoredRaftState): void {
     this.facts = facts
     this.#entries = [...entries]
   }
@@ -30,9 +30,9 @@ export class Platter {
     }
   }
 
-  get state(): Pick<RaftState, 'hardState' | 'logStart'> {
+  get state(): Pick<StoredRaftState, 'hardState' | 'logStart'> {
     if (this.facts.hardState === undefined) throw new TypeError('a member is formatted before it is looked at')
-    return this.facts as Required<Facts>
+    return this.facts as Required<LogMetadata>
   }
 
   /** Whether the log reaches `index`, or the tree has taken its place up to there. */

@@ -3,7 +3,7 @@
  *
  * Owns: the shorthand. No assertions but those of the world.
  */
-import type { ConditionCode } from '../../src/replica/ports.ts'
+import type { RequestFailureCode } from '../../src/replica/ports.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import type { Outcome } from '../../src/store/commands/outcome.ts'
 import type { Write } from './checker.ts'
@@ -50,10 +50,10 @@ export function setCommand(path: string, value: string, ttlMs?: number): Command
 }
 
 /** Asks for a write and lets it be answered. */
-export async function write(world: World, member: SimMember, command: Command): Promise<Outcome | ConditionCode> {
+export async function write(world: World, member: SimMember, command: Command): Promise<Outcome | RequestFailureCode> {
   const asked = world.ask(member, command)
   await world.mustReach(`no answer to a write through ${member.name}`, () => asked.answer !== undefined, 2 * SOON_MS)
-  return asked.answer as Outcome | ConditionCode
+  return asked.answer as Outcome | RequestFailureCode
 }
 
 /** Writes `count` keys through `member`, one after the other. Returns how many were acknowledged. */
@@ -94,13 +94,13 @@ export async function readQuorum(
   world: World,
   member: SimMember,
   path: string,
-): Promise<ConditionCode | { value: string | undefined }> {
-  let answer: ConditionCode | { value: string | undefined } | undefined
+): Promise<RequestFailureCode | { value: string | undefined }> {
+  let answer: RequestFailureCode | { value: string | undefined } | undefined
   world.readQuorum(member, path, (refused, replica) => {
     answer = refused ?? { value: replica.store.tree.find(path)?.value }
   })
   await world.mustReach(`no answer to a read at ${member.name}`, () => answer !== undefined, 2 * SOON_MS)
-  return answer as ConditionCode | { value: string | undefined }
+  return answer as RequestFailureCode | { value: string | undefined }
 }
 
 /** Heals everything and holds the whole cluster to progress and to every checker. */

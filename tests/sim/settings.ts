@@ -124,10 +124,10 @@ export function replicaSettings(settings: WorldSettings, id: MemberId, random: (
     log: { entriesMax: settings.logEntriesMax, bytesMax: settings.logBytesMax },
     requestsMax: settings.requestsMax,
     requestBytesMax: 1024 * 1024,
-    large: { smallBytesMax: 100, togetherBytesMax: 500, heldBytesMax: 5_000, restShare: 2, restMsMax: ELECTION_MS / 4 },
+    large: { smallBytesMax: 100, batchBytesMax: 500, heldBytesMax: 5_000, pauseFactor: 2, pauseMsMax: ELECTION_MS / 4 },
     requestMsMax: settings.requestMsMax,
-    awayMsMax: settings.electionTicks * TICK_MS,
-    farewellMs: FAREWELL_MS,
+    electionTimeoutMs: settings.electionTicks * TICK_MS,
+    removalGraceMs: FAREWELL_MS,
     inboxMax: settings.inboxMax,
     checkpoint: { entries: settings.checkpointEntries, bytes: settings.checkpointBytes },
   }

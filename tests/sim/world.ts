@@ -8,8 +8,8 @@
 import { isDamage } from '../../src/disk/errors.ts'
 import type { Log } from '../../src/platform/logger.ts'
 import type { MemberId } from '../../src/raft/types.ts'
-import type { MemberState } from '../../src/replica/disk.ts'
-import type { ConditionCode } from '../../src/replica/ports.ts'
+import type { StoredMemberState } from '../../src/replica/disk.ts'
+import type { RequestFailureCode } from '../../src/replica/ports.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import { bootstrap, initialMemberId } from '../../src/replica/start/bootstrap.ts'
 import type { Command } from '../../src/store/commands/command.ts'
@@ -252,7 +252,7 @@ export class World {
   }
 
   /** A member that was added starts. Clients and most faults find it when it has a state. */
-  enlist(name: string, id: MemberId, fresh: MemberState): SimMember {
+  enlist(name: string, id: MemberId, fresh: StoredMemberState): SimMember {
     const member = this.#make(name, id)
     member.format(fresh)
     this.#others.push(member)
@@ -350,7 +350,7 @@ export class World {
   readQuorum(
     member: SimMember,
     path: string,
-    heard: (refused: ConditionCode | undefined, replica: Replica) => void,
+    heard: (refused: RequestFailureCode | undefined, replica: Replica) => void,
   ): void {
     const { floorIndex } = this.judge.linearizable
     const request = { askedMs: this.nowMs }

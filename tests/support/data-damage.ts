@@ -6,12 +6,12 @@
  */
 import { Database } from '../../src/disk/database.ts'
 import { serverConfig } from '../../src/entry/server-settings.ts'
-import type { Disk, MemberState } from '../../src/replica/disk.ts'
+import type { Disk, StoredMemberState } from '../../src/replica/disk.ts'
 import { Driver } from '../../src/replica/driver.ts'
-import { loneRoster, UNNAMED } from '../../src/replica/membership/roster.ts'
+import { NO_INCARNATION, singleMemberBindings } from '../../src/replica/membership/binding-table.ts'
 import { Replica } from '../../src/replica/replica.ts'
-import type { WriteAnswer } from '../../src/replica/requests/waiters.ts'
-import { saveState, seatFacts } from '../../src/replica/saving/save-state.ts'
+import type { ReplicaWriteResult } from '../../src/replica/requests/waiters.ts'
+import { bindingMetadata, saveState } from '../../src/replica/saving/save-state.ts'
 import { bootstrap } from '../../src/replica/start/bootstrap.ts'
 import { systemClock } from '../../src/server/clock.ts'
 import { Scrub } from '../../src/server/health/scrub.ts'
@@ -88,7 +88,13 @@ export class LoneMember {
   #ending: Promise<void> | undefined
   #passEnded = (): void => {}
 
-  private constructor(disk: Database, log: RecordedLog, state: MemberState, options: StoreOptions, bounds: Bounds) {
+  private constructor(
+    disk: Database,
+    log: RecordedLog,
+    state: StoredMemberState,
+    options: StoreOptions,
+    bounds: Bounds,
+  ) {
     this.disk = disk
     this.log = log
     const alive = (): Disk => {
@@ -97,14 +103,14 @@ export class LoneMember {
     }
     const driver = new Driver({
       disk: {
-        get facts() {
-          return disk.facts
+        get metadata() {
+          return disk.metadata
         },
         write: (write, sync) => alive().write(write, sync),
         checkpoint: (checkpoint) => alive().checkpoint(checkpoint),
         stage: (keepsHistory) => disk.stage(keepsHistory),
-        holdHistory: () => disk.holdHistory(),
-        renewLog: () => disk.renewLog(),
+        pinHistory: () => disk.pinHistory(),
+        rotateLog: () => disk.rotateLog(),
       },
       tickMs: 20,
       storeOptions: options,
@@ -120,7 +126,7 @@ export class LoneMember {
         log: { ...settings.log, entriesMax: bounds.logEntries },
         checkpoint: { ...settings.checkpoint, entries: bounds.checkpointEntries },
         // A busy machine must not end its office, or a request.
-        ...{ awayMsMax: 600_000, requestMsMax: 600_000 },
+        ...{ electionTimeoutMs: 600_000, requestMsMax: 600_000 },
       },
       ...{ restored: state.raft, store: state.store, roster: rosterOf(state) },
       transport: { send: () => {}, setRemotes: () => {} },
@@ -173,7 +179,7 @@ export class LoneMember {
 
   /** Writes that must succeed. Those of one call share a record of the log. */
   async do(...commands: readonly Command[]): Promise<void> {
-    const asked = commands.map((one) => new Promise<WriteAnswer>((done) => this.replica.write(one, done)))
+    const asked = commands.map((one) => new Promise<ReplicaWriteResult>((done) => this.replica.write(one, done)))
     for (const answer of await Promise.all(asked)) {
       if (!answer.ok) throw this.#fatal ?? new Error(`refused: ${JSON.stringify(answer)}`)
       this.events.push(answer.event)
@@ -235,12 +241,12 @@ export class LoneMember {
   }
 }
 
-function rosterOf({ raft }: MemberState) {
-  return loneRoster(UNNAMED, raft.identity.memberId, 'd15c')
+function rosterOf({ raft }: StoredMemberState) {
+  return singleMemberBindings(NO_INCARNATION, raft.identity.memberId, 'd15c')
 }
 
-async function found(disk: Database, options: StoreOptions): Promise<MemberState> {
+async function found(disk: Database, options: StoreOptions): Promise<StoredMemberState> {
   const state = bootstrap([{ name: 'default', peerUrls: ['http://127.0.0.1:2'] }], 'default', 'test', options)
-  await saveState(disk, state, seatFacts(rosterOf(state)))
+  await saveState(disk, state, bindingMetadata(rosterOf(state)))
   return state
 }

@@ -9,7 +9,7 @@
 import { crc32 } from 'node:zlib'
 import { Database } from '../../src/disk/database.ts'
 import { type Entry, EntryKind } from '../../src/raft/types.ts'
-import type { MemberState } from '../../src/replica/disk.ts'
+import type { StoredMemberState } from '../../src/replica/disk.ts'
 import { saveState } from '../../src/replica/saving/save-state.ts'
 import { bootstrap } from '../../src/replica/start/bootstrap.ts'
 import { decodeCommand, encodeCommand } from '../../src/store/commands/command-codec.ts'
@@ -26,7 +26,7 @@ function valueAt(index: number): string {
   return ''.padEnd(index % 10 === 0 ? (index * 7919) % 400_000 : index % 300, `${index} `)
 }
 
-async function found(): Promise<MemberState> {
+async function found(): Promise<StoredMemberState> {
   const state = bootstrap([{ name: 'a', peerUrls: ['http://127.0.0.1:1'] }], 'a', 'test', {})
   await saveState(disk, state)
   return state
@@ -45,7 +45,7 @@ async function saveAndTrim(isWhole: boolean): Promise<void> {
   if (!(await disk.checkpoint({ ...cut, membership }))) throw new Error('the checkpoint is damaged')
   cut.saved()
   const { appliedIndex: index, appliedTerm: term, stampMs } = cut.marks
-  await disk.write({ facts: { logStart: { index, term, stampMs, membership } } }, true)
+  await disk.write({ metadata: { logStart: { index, term, stampMs, membership } } }, true)
 }
 
 const [directory = '', acknowledged = '0'] = process.argv.slice(2)
@@ -70,7 +70,10 @@ console.log('open')
 let isSaving = false
 for (let index = last + 1; ; index += 1) {
   const entry = entryAt(index)
-  await disk.write({ facts: { hardState: { term: 1, vote: undefined, commitIndex: index } }, entries: [entry] }, true)
+  await disk.write(
+    { metadata: { hardState: { term: 1, vote: undefined, commitIndex: index } }, entries: [entry] },
+    true,
+  )
   console.log(index)
   store.apply(entry, decodeCommand(entry.data))
   if (index % CHECKPOINT_ENTRIES !== 0 || isSaving) continue

@@ -7,7 +7,7 @@ import assert from 'node:assert'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Storage } from '../../src/disk/storage.ts'
 import { memberId } from '../../src/raft/types.ts'
-import type { MemberState } from '../../src/replica/disk.ts'
+import type { StoredMemberState } from '../../src/replica/disk.ts'
 import { saveState } from '../../src/replica/saving/save-state.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import type { HistoryReader } from '../../src/store/ports.ts'
@@ -19,7 +19,7 @@ import { MemoryFiles } from './memory-files.ts'
 const ID = memberId('a1')
 
 /** `store` as that of a lone member whose log is empty. */
-export function loneState(store: StateMachine): MemberState {
+export function loneState(store: StateMachine): StoredMemberState {
   const membership = { voters: [ID], learners: [] }
   const { appliedIndex: index, appliedTerm: term, clockMs: stampMs } = store
   const raft = {
@@ -60,7 +60,7 @@ export class SavedStore implements HistoryReader {
     const cut = store.captureCheckpoint()
     const storage = await this.storage
     assert(await storage.checkpoint({ ...cut, membership }), 'the checkpoint is not damaged')
-    await storage.write({ facts: { hardState, logStart }, startsAnew: true }, true)
+    await storage.write({ metadata: { hardState, logStart }, startsAnew: true }, true)
     cut.saved()
   }
 

@@ -103,7 +103,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   {
     folder: 'src/peer/',
     values: ['src/platform/', 'src/raft/types.ts'],
-    types: ['src/raft/', 'src/replica/ports.ts', 'src/replica/membership/roster.ts', 'src/replica/admission/'],
+    types: ['src/raft/', 'src/replica/ports.ts', 'src/replica/membership/binding-table.ts', 'src/replica/admission/'],
     node: 'any',
     packages: ['fastify', 'msgpackr', 'prom-client', 'undici', 'valibot'],
     says: 'peer/ imports types of raft/ and of the ports of replica/; never store/, disk/ or http/',
@@ -318,10 +318,10 @@ export const PURE_FOLDERS: readonly string[] = [
 export const IMPURE_FILES: Readonly<Record<string, string>> = {
   'src/replica/driver.ts': 'holds the loop and the one await of the write path',
   'src/replica/saving/snapshots.ts': 'opens and stages snapshots beside the loop',
-  'src/replica/requests/past.ts': 'waits for the disk to read past events',
-  'src/replica/admission/seek.ts': 'waits for the answers of other members',
+  'src/replica/requests/past-events.ts': 'waits for the disk to read past events',
+  'src/replica/admission/join-loop.ts': 'waits for the answers of other members',
   'src/replica/admission/enroll.ts': 'waits for a seat, and for the disk',
-  'src/replica/admission/seats.ts': 'waits for changes of the members',
+  'src/replica/admission/join-handler.ts': 'waits for changes of the members',
   'src/store/saving/snapshot.ts': 'streams a state, and waits for its sink',
   'src/store/saving/row-importer.ts': 'waits for the disk to take the rows that arrive',
   'src/replica/saving/save-state.ts': 'waits for the disk to take a first state',

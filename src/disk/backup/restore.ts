@@ -13,7 +13,7 @@ import process from 'node:process'
 import { ADVANCED_INDEX_MAX } from '../../api.ts'
 import { syncFolder } from '../../platform/sync-folder.ts'
 import { compareMemberIds, type SnapshotMeta } from '../../raft/types.ts'
-import type { RaftState } from '../../replica/disk.ts'
+import type { StoredRaftState } from '../../replica/disk.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import { clusterId, type InitialMember, initialMemberId } from '../../replica/start/bootstrap.ts'
 import type { AuthPut, Command } from '../../store/commands/command.ts'
@@ -162,7 +162,7 @@ export function restoredState(
   { store, head, fileDigest }: Pick<Contents, 'store' | 'fileDigest'> & { readonly head: { readonly clockMs: number } },
   options: Omit<RestoreOptions, 'file' | 'dataDir'>,
   puts: readonly AuthPut[] = [],
-): RaftState {
+): StoredRaftState {
   const { name, token, indexAhead } = options
   // Members that count differently or have other logins would diverge, so they get different clusters. The usual ids stay those of earlier releases.
   const origin = `${token} ${fileDigest}${indexAhead === INDEX_AHEAD ? '' : ` ${indexAhead}`}${puts.map(({ value }) => value)}`

@@ -6,7 +6,7 @@
  * form here (`rows.ts`), what is noted of it (`takeover-file.ts`).
  */
 import { memberId, type SnapshotMeta } from '../../raft/types.ts'
-import type { Disk, MemberState, RaftState } from '../../replica/disk.ts'
+import type { Disk, StoredMemberState, StoredRaftState } from '../../replica/disk.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import type { StoreOptions } from '../../store/options.ts'
 import { RowImporter } from '../../store/saving/row-importer.ts'
@@ -45,7 +45,7 @@ export async function takeOver(
   dataDir: string,
   data: EtcdData,
   options: StoreOptions,
-): Promise<MemberState> {
+): Promise<StoredMemberState> {
   const staging = disk.stage(false)
   const intake = new RowImporter(staging, options)
   for (const [key, value] of rowsOf(data)) if (intake.add(key, value)) await intake.flush()
@@ -64,7 +64,7 @@ function raftStateOf({
   term,
   currentTerm,
   aliveMs,
-}: EtcdData): RaftState {
+}: EtcdData): StoredRaftState {
   const membership = { voters: voters.map(memberId), learners: learners.map(memberId) }
   const logStart: SnapshotMeta = { index, term, stampMs: aliveMs, membership }
   return {

@@ -96,7 +96,7 @@ export async function migrate(
     const { raft, facts } = readRaftRows(raftRows)
     if (raft !== undefined) return await saveState(disk, { raft, store: await intake.finish() }, facts, staging)
     staging.discard()
-    await disk.write({ facts }, true)
+    await disk.write({ metadata: facts }, true)
   } catch (error) {
     // Each row may be as it was written, and others be gone.
     throw error instanceof AssertionError ? damaged(error.message, error) : error

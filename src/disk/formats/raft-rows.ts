@@ -8,7 +8,7 @@ import assert from 'node:assert'
 import { crc32 } from 'node:zlib'
 import { unpack } from 'msgpackr'
 import { type Entry, type Membership, memberId } from '../../raft/types.ts'
-import type { FactChanges, RaftState } from '../../replica/disk.ts'
+import type { LogMetadataChanges, StoredRaftState } from '../../replica/disk.ts'
 import type { StateRow } from '../../store/saving/rows.ts'
 import { readEntries } from '../wal/entries.ts'
 import { appendEntries } from '../wal/recover.ts'
@@ -17,9 +17,9 @@ const PAGE = 'e'
 
 export interface OldRaft {
   /** Undefined: the disk has no state. */
-  readonly raft: RaftState | undefined
+  readonly raft: StoredRaftState | undefined
   /** Those that are no part of `raft`. */
-  readonly facts: FactChanges
+  readonly facts: LogMetadataChanges
 }
 
 export function isPage([key]: StateRow): boolean {
@@ -39,7 +39,7 @@ export function readRaftRows(rows: readonly StateRow[]): OldRaft {
     if (isPage(row)) appendEntries(all, entriesOfPage(row))
     else fixed.set(row[0].toString('latin1', 1), unpack(bodyOf(row)) as unknown[])
   }
-  const facts: FactChanges = {}
+  const facts: LogMetadataChanges = {}
   const [application] = fixed.get('a') ?? []
   if (application !== undefined) facts.application = JSON.parse(String(application))
   if (rows.length === (application === undefined ? 0 : 1)) return { raft: undefined, facts }
@@ -58,7 +58,7 @@ export function readRaftRows(rows: readonly StateRow[]): OldRaft {
   if (ofThisCluster('b') === hard[0]) facts.isRestored = true
   if (fixed.has('f')) facts.isRefounded = true
   const vote = hard[1] ? memberId(String(hard[1])) : undefined
-  const raft: RaftState = {
+  const raft: StoredRaftState = {
     identity: { clusterId: String(identity[0]), memberId: memberId(String(identity[1])) },
     hardState: { term: Number(hard[0]), vote, commitIndex: Number(hard[2]) },
     logStart: { index, term, stampMs, membership: membershipOf(start[3], start[4]) },

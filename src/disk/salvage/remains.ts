@@ -7,8 +7,8 @@
 
 import { join } from 'node:path'
 import type { Entry } from '../../raft/types.ts'
-import type { Facts } from '../../replica/disk.ts'
-import { type Step, stepsIn } from '../../replica/saving/index-steps.ts'
+import type { LogMetadata } from '../../replica/disk.ts'
+import { type IndexStep, stepsIn } from '../../replica/saving/index-steps.ts'
 import { TreeChecksum } from '../../store/checksums/tree-checksum.ts'
 import type { Event } from '../../store/events/event.ts'
 import { decodeNode, pathOfKey, Section, type StateMetadata } from '../../store/saving/rows.ts'
@@ -37,8 +37,8 @@ export interface Remains {
   /** In order, and maybe with holes. */
   readonly entries: readonly Entry[]
   /** By the indexes of entries, also of lost ones. Logs of format 3 may have none. */
-  readonly steps: ReadonlyMap<number, Step>
-  readonly facts: Pick<Facts, 'identity' | 'hardState' | 'isRefounded'>
+  readonly steps: ReadonlyMap<number, IndexStep>
+  readonly facts: Pick<LogMetadata, 'identity' | 'hardState' | 'isRefounded'>
   /** Blocks, records and rows that are not what was written, as far as they can be counted. */
   readonly lost: number
 }
@@ -81,10 +81,12 @@ export function addEntries(entries: Entry[], more: readonly Entry[]): void {
   for (const entry of more) entries.push(entry)
 }
 
-async function readLog(files: Files): Promise<Pick<Remains, 'entries' | 'steps'> & { facts: Facts; holes: number }> {
-  let facts: Facts = {}
+async function readLog(
+  files: Files,
+): Promise<Pick<Remains, 'entries' | 'steps'> & { facts: LogMetadata; holes: number }> {
+  let facts: LogMetadata = {}
   const entries: Entry[] = []
-  const steps = new Map<number, Step>()
+  const steps = new Map<number, IndexStep>()
   let holes = 0
   let next: number | undefined
   let firstSegment = 0

@@ -6,7 +6,7 @@
  */
 import { crc32 } from 'node:zlib'
 import { type Entry, EntryKind } from '../../raft/types.ts'
-import type { Step } from '../../replica/saving/index-steps.ts'
+import type { IndexStep } from '../../replica/saving/index-steps.ts'
 import { commandOfChange } from '../../replica/start/force-new-cluster.ts'
 import { type Command, type KeyCommand, keyChangesOf } from '../../store/commands/command.ts'
 import { decodeCommand } from '../../store/commands/command-codec.ts'
@@ -71,7 +71,7 @@ class Replayer {
     tree.resumeAt(storeIndex ?? tree.storeIndex + lost)
   }
 
-  apply({ index, term, stampMs }: Entry, command: Command | undefined, step: Step | undefined): void {
+  apply({ index, term, stampMs }: Entry, command: Command | undefined, step: IndexStep | undefined): void {
     const store = this.#store
     const entry = { index, term: Math.max(term, store.appliedTerm), stampMs: Math.max(stampMs, store.clockMs) }
     const wasRefused = step !== undefined && step.to === step.from && command?.kind !== 'raiseLevel'
@@ -89,7 +89,7 @@ class Replayer {
   }
 
   /** A lost entry may have renewed a key that is due now. */
-  #expire(isOfItsTerm: boolean, step: Step | undefined): void {
+  #expire(isOfItsTerm: boolean, step: IndexStep | undefined): void {
     const keys: string[] = []
     if (isOfItsTerm) this.#writes(keys).expire(undefined)
     if (this.#certain === undefined || (step !== undefined && keys.length === step.to - step.from)) return

@@ -5,7 +5,7 @@
  * the bytes (`record.ts`), reading at a start (`recover.ts`), deleting segments, which the history may need for longer (`../storage.ts`).
  */
 import type { Entry, Index } from '../../raft/types.ts'
-import type { FactChanges, Facts, LogWrite } from '../../replica/disk.ts'
+import type { LogMetadata, LogMetadataChanges, LogWrite } from '../../replica/disk.ts'
 import type { Damage } from '../../store/errors.ts'
 import { emptyIfDamaged, LAST_WRITES } from '../errors.ts'
 import type { AppendFile, Files, Mark, Pace, Range } from '../files.ts'
@@ -41,9 +41,9 @@ export class WriteAheadLog {
   readonly #room: Buffer
   /** In order. The last is being written. */
   #segments: Needed[]
-  #facts: Facts
+  #facts: LogMetadata
   /** Changes that wait for a synced write. */
-  #waiting: FactChanges | undefined
+  #waiting: LogMetadataChanges | undefined
   #sequence: number
   #mark: Mark | undefined
   #tail: AppendFile | undefined
@@ -63,7 +63,7 @@ export class WriteAheadLog {
     this.#segments = segments.map((segment) => ({ ...segment, places: new Map() }))
   }
 
-  get facts(): Facts {
+  get facts(): LogMetadata {
     return this.#facts
   }
 
@@ -86,14 +86,14 @@ export class WriteAheadLog {
   }
 
   /** See `Disk.write`. */
-  write({ facts, entries = [], startsAnew = false }: LogWrite, sync: boolean): Promise<void> {
+  write({ metadata: facts, entries = [], startsAnew = false }: LogWrite, sync: boolean): Promise<void> {
     if (Object.keys(facts).length > 0) {
       this.#facts = withChanges(this.#facts, facts)
       this.#waiting = { ...this.#waiting, ...facts }
     }
     if (!sync) return DONE
     if (this.#waiting === undefined && entries.length === 0) return this.#written
-    const write = { facts: this.#waiting ?? {}, entries, startsAnew }
+    const write = { metadata: this.#waiting ?? {}, entries, startsAnew }
     const all = this.#facts
     this.#waiting = undefined
     this.#underWay += 1
@@ -142,13 +142,13 @@ export class WriteAheadLog {
   /** Writes what waits, and closes. */
   async close(): Promise<void> {
     try {
-      if (this.#mark !== undefined) await this.write({ facts: {} }, true)
+      if (this.#mark !== undefined) await this.write({ metadata: {} }, true)
     } finally {
       await Promise.all([this.#tail?.close(), this.#mark?.close()])
     }
   }
 
-  async #send({ facts, entries, startsAnew }: Required<LogWrite>, all: Facts): Promise<void> {
+  async #send({ metadata: facts, entries, startsAnew }: Required<LogWrite>, all: LogMetadata): Promise<void> {
     const beganMs = performance.now()
     const length = this.#segments.at(-1)?.length
     const isFull = length === undefined || length >= this.#parts.segmentBytes || (startsAnew && length > 0)
@@ -158,7 +158,7 @@ export class WriteAheadLog {
     const start = all.logStart?.index ?? 0
     const first = (startsAnew ? undefined : this.#segments.find(({ indexMax }) => indexMax > start)) ?? segment
     const sequence = this.#sequence + 1
-    const record = { sequence, firstSegment: first.number, facts: position === 0 ? all : facts, entries }
+    const record = { sequence, firstSegment: first.number, metadata: position === 0 ? all : facts, entries }
     const { bytes, entriesAt } = encodeRecord(record, segment.salt, position, this.#room)
     await (this.#tail as AppendFile).append(bytes)
 

@@ -13,7 +13,7 @@
  */
 import { crc32 } from 'node:zlib'
 import type { Entry } from '../../raft/types.ts'
-import type { FactChanges } from '../../replica/disk.ts'
+import type { LogMetadataChanges } from '../../replica/disk.ts'
 import { CRC32, crc } from '../crc.ts'
 import { bytesOfEntries, readEntries, writeEntries } from './entries.ts'
 
@@ -37,7 +37,7 @@ export interface LogRecord {
   readonly sequence: number
   readonly firstSegment: number
   /** The first record of a segment has all of them. */
-  readonly facts: FactChanges
+  readonly facts: LogMetadataChanges
   readonly entries: readonly Entry[]
 }
 
@@ -106,7 +106,7 @@ export function readSegment(bytes: Buffer, salt: number, position = 0): SegmentC
     if (end > bytes.length) break
     if (crc32(bytes.subarray(from + HEAD_BYTES, end)) !== bytes.readUInt32BE(from + BODY_SUM_AT)) continue
     const indexAt = from + FACTS_AT + bytes.readUInt32BE(from + HEAD_BYTES)
-    const facts = JSON.parse(bytes.toString('utf8', from + FACTS_AT, indexAt)) as FactChanges
+    const facts = JSON.parse(bytes.toString('utf8', from + FACTS_AT, indexAt)) as LogMetadataChanges
     const entries = readEntries(bytes.subarray(indexAt + 8, end), bytes.readDoubleBE(indexAt))
     records.push({ sequence, firstSegment: bytes.readUInt32BE(from + FIRST_SEGMENT_AT), facts, entries, from, to })
   }

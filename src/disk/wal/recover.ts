@@ -8,7 +8,7 @@
  * the mark counts it, or if the head of a later one is there.
  */
 import type { Entry, Index } from '../../raft/types.ts'
-import type { FactChanges, Facts } from '../../replica/disk.ts'
+import type { LogMetadata, LogMetadataChanges } from '../../replica/disk.ts'
 import type { Damage } from '../../store/errors.ts'
 import { LAST_WRITES } from '../errors.ts'
 import type { Files } from '../files.ts'
@@ -24,7 +24,7 @@ export interface Segment extends SegmentName {
 }
 
 export interface RecoveredLog {
-  readonly facts: Facts
+  readonly facts: LogMetadata
   /** Contiguous, and maybe from before the log's start. After a hole only those behind it. */
   readonly entries: readonly Entry[]
   readonly segments: readonly Segment[]
@@ -70,14 +70,14 @@ export async function recoverLog(files: Files): Promise<RecoveredLog> {
     if (at !== undefined) throw damaged(segmentPath(tail), `the record at byte ${at} is not what was written`)
   }
   while (last !== undefined && (names.at(-1)?.number ?? 0) >= last.firstSegment) await readNext()
-  const facts = tail?.records.reduce<Facts>((all, record) => withChanges(all, record.facts), {}) ?? {}
+  const facts = tail?.records.reduce<LogMetadata>((all, record) => withChanges(all, record.facts), {}) ?? {}
   return { facts, sequence, segments: read.map(segmentOf), ...entriesOf(read, last?.firstSegment) }
 }
 
-export function withChanges(facts: Facts, changes: FactChanges): Facts {
+export function withChanges(facts: LogMetadata, changes: LogMetadataChanges): LogMetadata {
   const all = { ...facts, ...changes }
-  for (const name in changes) if (all[name as keyof Facts] === null) delete all[name as keyof Facts]
-  return all as Facts
+  for (const name in changes) if (all[name as keyof LogMetadata] === null) delete all[name as keyof LogMetadata]
+  return all as LogMetadata
 }
 
 /** Where the first record begins that is not sound, if a sound one follows or the segment should reach `length`. */

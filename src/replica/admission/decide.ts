@@ -1,230 +1,269 @@
 /**
- * What a member without a seat does next: found, join, rejoin, wait or refuse.
+ * Decides what a member does next while its data directory is not bound to a member id: bootstrap, join, rejoin, wait or fail.
  *
- * Owns: the decision, from what the member knows and one round of answers. Any answer may be out of date. So a disk begins only where
- * a roster names it, and silence is never taken for a first start. Leaves to others: acting on it (`seek.ts`).
+ * The decision is a pure function of the member's own state and one round of probes. Any probe may be out of date. So a member starts only
+ * when a binding table (`roster`) names its data directory (`disk`), and a lack of responses is never taken as a first start.
+ * `join-loop.ts` acts on the decision.
  */
 import type { MemberId } from '../../raft/types.ts'
-import { isSameFounding, type RosterData } from '../membership/roster.ts'
-import { type Applicant, deliberate } from './charter.ts'
-import { misfit, NOBODY_ANSWERS, type Refusal, removed, restoredAlone, taken } from './refusals.ts'
-import { type Answer, type Application, type ClusterListing, type SeatWish, type Seeker, sameUrls } from './seeker.ts'
+import { type BindingTableData, isSameIncarnation } from '../membership/binding-table.ts'
+import { type BootstrapStatus, paxosStep } from './bootstrap-config.ts'
+import {
+  type AdmissionRejection,
+  alreadyBootstrappedRejection,
+  checkInitialCluster,
+  memberRemovedRejection,
+  NO_PEER_RESPONDED,
+  restoredAloneRejection,
+} from './rejections.ts'
+import {
+  type ClusterListing,
+  type JoiningMember,
+  type JoinProgress,
+  type JoinRequest,
+  type PeerProbeResult,
+  sameUrls,
+} from './types.ts'
 
-/** This disk has its seat. Without a listing it has just founded the cluster. */
-export interface Seated {
+/** The data directory is bound to `memberId`, so the member can start. `listing` is undefined if it has just bootstrapped the cluster. */
+export interface MemberBinding {
   readonly kind: 'begin'
   readonly memberId: MemberId
-  readonly roster: RosterData
+  readonly roster: BindingTableData
   readonly listing: ClusterListing | undefined
 }
 
-/** A wish, and the member that is asked. */
-export interface Request {
+/** A join request, and the URL of the member to send it to. */
+export interface AddressedJoinRequest {
   readonly url: string
-  readonly wish: SeatWish
+  readonly joinRequest: JoinRequest
 }
 
-export type Decision =
-  | Seated
-  | Refusal
-  /** Keep this on the disk, then look again. */
-  | { readonly kind: 'pledge'; readonly application: Application }
-  /** Ask one after the other until one has done it. */
-  | { readonly kind: 'ask'; readonly requests: readonly Request[] }
+export type AdmissionDecision =
+  | MemberBinding
+  | AdmissionRejection
+  /** Save the new join progress to disk, then probe again. */
+  | { readonly kind: 'pledge'; readonly application: JoinProgress }
+  /** Send the requests in order until one succeeds. */
+  | { readonly kind: 'ask'; readonly requests: readonly AddressedJoinRequest[] }
   | { readonly kind: 'wait'; readonly reasons: readonly string[] }
 
-/** A running member of this member's cluster, and the seat in its list that would be ours. */
-interface Sighting {
+/** A running member of this member's cluster, and the entry in its member list that corresponds to this member. */
+interface RunningPeer {
   readonly url: string
   readonly listing: ClusterListing
-  readonly seat: ClusterListing['members'][number] | undefined
+  readonly listedSelf: ClusterListing['members'][number] | undefined
 }
 
 const NO_SECOND_CLUSTER =
   'an initial member holds data, so this one founds no empty cluster. Add it to that cluster with muster member add. To start over instead, ' +
   'stop all members and empty their data directories'
 
-/** @param founding a random id, used if this member proposes to found a cluster. */
+/** @param founding A random incarnation id, used if this member proposes to bootstrap a cluster. */
 export function decide(
-  seeker: Seeker,
-  application: Application,
-  answers: readonly Answer[],
+  joiner: JoiningMember,
+  progress: JoinProgress,
+  probes: readonly PeerProbeResult[],
   founding: string,
-): Decision {
-  const listings = answers.flatMap((answer) => ('listing' in answer ? [answer] : []))
-  const sightings = listings
-    .map(({ url, listing }) => ({ url, listing, seat: seatIn(listing, seeker, application) }))
-    .filter((sighting) => isOurs(sighting, seeker, application))
-  const knownCluster = seeker.state === 'new' ? seeker.identity?.clusterId : undefined
-  // Whoever shows that there were data may be restarting when this member looks again.
-  const hasPast =
+): AdmissionDecision {
+  const listings = probes.flatMap((probe) => ('listing' in probe ? [probe] : []))
+  const peers = listings
+    .map(({ url, listing }) => ({ url, listing, listedSelf: findSelfIn(listing, joiner, progress) }))
+    .filter((peer) => isOurCluster(peer, joiner, progress))
+  const knownCluster = joiner.state === 'new' ? joiner.identity?.clusterId : undefined
+  // Saved to disk, because the member that revealed the earlier data may be restarting during the next probe.
+  const hadData =
     listings.some(({ listing }) => listing.roster?.isForced === true) ||
-    sightings.some(({ seat }) => seat !== undefined && seat.clientURLs.length > 0)
-  if (hasPast && knownCluster !== undefined && knownCluster !== application.knownCluster) {
-    return { kind: 'pledge', application: { ...application, knownCluster } }
+    peers.some(({ listedSelf }) => listedSelf !== undefined && listedSelf.clientURLs.length > 0)
+  if (hadData && knownCluster !== undefined && knownCluster !== progress.knownCluster) {
+    return { kind: 'pledge', application: { ...progress, knownCluster } }
   }
-  if (sightings.length > 0) return amongRunning(seeker, application, sightings)
-  if (seeker.state === 'existing') {
-    if (answers.some((answer) => 'isUnasked' in answer)) return { kind: 'wait', reasons: reasonsOf(answers, seeker) }
+  if (peers.length > 0) return decideJoin(joiner, progress, peers)
+  if (joiner.state === 'existing') {
+    if (probes.some((probe) => 'isUnasked' in probe)) return { kind: 'wait', reasons: waitReasons(probes, joiner) }
     const last = listings.at(-1)
-    return (last === undefined ? undefined : misfit(seeker, last.listing)) ?? NOBODY_ANSWERS
+    return (last === undefined ? undefined : checkInitialCluster(joiner, last.listing)) ?? NO_PEER_RESPONDED
   }
-  const self = applicantOf(seeker, application)
-  if (seeker.state === 'new' && (self === undefined || listings.length > 0)) {
-    return { kind: 'wait', reasons: [...reasonsOf(answers, seeker), NO_SECOND_CLUSTER] }
+  const self = bootstrapStatusOf(joiner, progress)
+  if (joiner.state === 'new' && (self === undefined || listings.length > 0)) {
+    return { kind: 'wait', reasons: [...waitReasons(probes, joiner), NO_SECOND_CLUSTER] }
   }
-  if (self === undefined) return { kind: 'wait', reasons: reasonsOf(answers, seeker) }
-  return amongApplicants(seeker, application, self, answers, founding)
+  if (self === undefined) return { kind: 'wait', reasons: waitReasons(probes, joiner) }
+  return decideBootstrap(joiner, progress, self, probes, founding)
 }
 
-/** What the other founders see of this member; undefined where it founds nothing. */
-export function applicantOf(
-  { state, identity }: Seeker,
-  { disk, pledged, knownCluster }: Application,
-): Applicant | undefined {
+/** The status to publish to the other initial members. Undefined if this member takes no part in a bootstrap. */
+export function bootstrapStatusOf(
+  { state, identity }: JoiningMember,
+  { disk, pledged, knownCluster }: JoinProgress,
+): BootstrapStatus | undefined {
   if (knownCluster === identity?.clusterId) return undefined
   if (identity === undefined || (state !== 'new' && state !== 'restored')) return undefined
   return { ...identity, disk, pledge: pledged?.clusterId === identity.clusterId ? pledged.pledge : {} }
 }
 
-function seatIn({ members, roster }: ClusterListing, seeker: Seeker, { disk }: Application): Sighting['seat'] {
+function findSelfIn(
+  { members, roster }: ClusterListing,
+  joiner: JoiningMember,
+  { disk }: JoinProgress,
+): RunningPeer['listedSelf'] {
   return (
     members.find(({ id }) => roster?.disks[id] === disk) ??
-    members.find(({ id }) => id === seeker.identity?.memberId) ??
-    members.find(({ peerURLs }) => sameUrls(seeker.peerUrls, peerURLs)) ??
-    members.find(({ peerURLs }) => sameUrls(seeker.flaggedUrls, peerURLs))
+    members.find(({ id }) => id === joiner.identity?.memberId) ??
+    members.find(({ peerURLs }) => sameUrls(joiner.peerUrls, peerURLs)) ??
+    members.find(({ peerURLs }) => sameUrls(joiner.advertisedUrls, peerURLs))
   )
 }
 
-function isOurs({ listing, seat }: Sighting, { state, identity, founding }: Seeker, { disk }: Application): boolean {
+function isOurCluster(
+  { listing, listedSelf }: RunningPeer,
+  { state, identity, founding }: JoiningMember,
+  { disk }: JoinProgress,
+): boolean {
   const { clusterId, roster } = listing
-  if (founding !== undefined && roster !== undefined && !isSameFounding({ founding, hadOlder: false }, roster)) {
+  if (founding !== undefined && roster !== undefined && !isSameIncarnation({ founding, hadOlder: false }, roster)) {
     return false
   }
   if (clusterId === identity?.clusterId) return true
   // The flags do not give the id of a cluster that was restored, or whose members have changed.
-  const isListed = seat !== undefined || idOfDisk(roster, disk) !== undefined
+  const isListed = listedSelf !== undefined || memberIdOfDisk(roster, disk) !== undefined
   return isListed && (state === 'new' || identity === undefined)
 }
 
-function amongApplicants(
-  seeker: Seeker,
-  application: Application,
-  self: Applicant,
-  answers: readonly Answer[],
+function decideBootstrap(
+  joiner: JoiningMember,
+  progress: JoinProgress,
+  self: BootstrapStatus,
+  probes: readonly PeerProbeResult[],
   founding: string,
-): Decision {
-  const seen = answers.flatMap((answer) => ('applicant' in answer ? [answer.applicant] : []))
-  const peers = seen.filter(({ clusterId, memberId }) => clusterId === self.clusterId && memberId !== self.memberId)
-  const others = [...new Map(peers.map((peer) => [peer.memberId, peer])).values()]
-  const step = deliberate(self, others, seeker.initialCluster.length, founding)
-  if (step === undefined) return { kind: 'wait', reasons: reasonsOf(answers, seeker) }
+): AdmissionDecision {
+  const seen = probes.flatMap((probe) => ('applicant' in probe ? [probe.applicant] : []))
+  const sameCluster = seen.filter(
+    ({ clusterId, memberId }) => clusterId === self.clusterId && memberId !== self.memberId,
+  )
+  const others = [...new Map(sameCluster.map((other) => [other.memberId, other])).values()]
+  const step = paxosStep(self, others, joiner.initialCluster.length, founding)
+  if (step === undefined) return { kind: 'wait', reasons: waitReasons(probes, joiner) }
   if ('pledge' in step) {
     const pledged = { clusterId: self.clusterId, pledge: step.pledge }
-    return { kind: 'pledge', application: { ...application, pledged } }
+    return { kind: 'pledge', application: { ...progress, pledged } }
   }
   if (step.chosen.disks[self.memberId] === self.disk) {
     return { kind: 'begin', memberId: self.memberId, roster: step.chosen, listing: undefined }
   }
   const reason = 'the cluster was founded without this disk, and none of the members that founded it answers'
-  return { kind: 'wait', reasons: [reason, ...reasonsOf(answers, seeker)] }
+  return { kind: 'wait', reasons: [reason, ...waitReasons(probes, joiner)] }
 }
 
-function amongRunning(seeker: Seeker, application: Application, sightings: readonly Sighting[]): Decision {
-  const { disk } = application
-  for (const { listing, seat } of sightings) {
+function decideJoin(joiner: JoiningMember, progress: JoinProgress, peers: readonly RunningPeer[]): AdmissionDecision {
+  const { disk } = progress
+  for (const { listing, listedSelf } of peers) {
     const { roster } = listing
-    if (seat !== undefined && roster?.disks[seat.id] === disk)
-      return { kind: 'begin', memberId: seat.id, roster, listing }
+    if (listedSelf !== undefined && roster?.disks[listedSelf.id] === disk)
+      return { kind: 'begin', memberId: listedSelf.id, roster, listing }
   }
-  const isTaken = (id: MemberId): boolean => wasTaken(id, seeker, application, sightings)
-  const open = sightings.filter(({ seat }) => seat !== undefined && !isTaken(seat.id))
-  const misfits = open.map(({ listing }) => (seeker.state === 'existing' ? misfit(seeker, listing) : undefined))
-  const free = open.filter((_, at) => misfits[at] === undefined)
-  const isRetry = !seeker.mayRejoin && mayRetry(seeker, application, sightings)
-  const renewal = isRetry ? 'retry' : 'replace'
-  const requests = sightings.flatMap((sighting) => {
-    const kind = free.includes(sighting) ? 'claim' : open.includes(sighting) ? undefined : renewal
-    return kind === undefined ? [] : requestOf(kind, sighting, seeker, application)
+  const isTaken = (id: MemberId): boolean => wasBoundElsewhere(id, joiner, progress, peers)
+  const unbound = peers.filter(({ listedSelf }) => listedSelf !== undefined && !isTaken(listedSelf.id))
+  const mismatches = unbound.map(({ listing }) =>
+    joiner.state === 'existing' ? checkInitialCluster(joiner, listing) : undefined,
+  )
+  const claimable = unbound.filter((_, at) => mismatches[at] === undefined)
+  const isRetry = !joiner.mayRejoin && mayRetry(joiner, progress, peers)
+  const replaceKind = isRetry ? 'retry' : 'replace'
+  const requests = peers.flatMap((peer) => {
+    const kind = claimable.includes(peer) ? 'claim' : unbound.includes(peer) ? undefined : replaceKind
+    return kind === undefined ? [] : joinRequestsTo(kind, peer, joiner, progress)
   })
-  const claims = requests.filter(({ wish }) => wish.kind === 'claim')
+  const claims = requests.filter(({ joinRequest }) => joinRequest.kind === 'claim')
   if (claims.length === 0 && !isRetry) {
-    const refusal = misfits.findLast((one) => one !== undefined) ?? withoutSeat(seeker, sightings, isTaken)
-    if (refusal !== undefined) return refusal
+    const rejection = mismatches.findLast((one) => one !== undefined) ?? rejectionIfNoFreeId(joiner, peers, isTaken)
+    if (rejection !== undefined) return rejection
   }
-  const asked = seeker.mayRejoin || isRetry ? requests : claims
-  if (asked.length === 0) return { kind: 'wait', reasons: sightings.map(whyNoSeat) }
-  return { kind: 'ask', requests: [...claims, ...asked.filter((request) => !claims.includes(request))] }
+  const allowed = joiner.mayRejoin || isRetry ? requests : claims
+  if (allowed.length === 0) return { kind: 'wait', reasons: peers.map(explainNotAdmitted) }
+  return { kind: 'ask', requests: [...claims, ...allowed.filter((request) => !claims.includes(request))] }
 }
 
-function whyNoSeat({ url, listing }: Sighting): string {
+function explainNotAdmitted({ url, listing }: RunningPeer): string {
   if (listing.roster !== undefined) return 'the members that answer have not heard of this one yet'
   return `${url} cannot admit a member: it runs etcd or a release before 1.3.0, or is still taking over from etcd`
 }
 
-/** Whether another disk has had that seat. Who has once said so is right, however far it lags. */
-function wasTaken(id: MemberId, seeker: Seeker, { replaces }: Application, sightings: readonly Sighting[]): boolean {
-  const hadData = seeker.state === 'lost' || seeker.state === 'damaged'
-  if (id === replaces || (hadData && id === seeker.identity?.memberId)) return true
-  // Data from etcd or from before rosters name no disk. There the client URLs show it, which a member publishes when it first serves.
-  return sightings.some(
+/** Whether another data directory was ever bound to `id`. One peer that reports this is enough, however far behind it is. */
+function wasBoundElsewhere(
+  id: MemberId,
+  joiner: JoiningMember,
+  { replaces }: JoinProgress,
+  peers: readonly RunningPeer[],
+): boolean {
+  const hadData = joiner.state === 'lost' || joiner.state === 'damaged'
+  if (id === replaces || (hadData && id === joiner.identity?.memberId)) return true
+  // Data from etcd, or from before binding tables, name no data directory. There the evidence is the client URLs, which a member publishes
+  // when it first serves.
+  return peers.some(
     ({ listing: { members, roster } }) =>
       roster?.disks[id] !== undefined || members.some((member) => member.id === id && member.clientURLs.length > 0),
   )
 }
 
-/** A first start that failed after it got its seat may be made again with an empty directory. Nobody has to allow that. */
-function mayRetry({ state }: Seeker, { disk }: Application, sightings: readonly Sighting[]): boolean {
+/** A first start that failed after it was bound to an id may be retried with an empty directory, without the operator's permission. */
+function mayRetry({ state }: JoiningMember, { disk }: JoinProgress, peers: readonly RunningPeer[]): boolean {
   if (state !== 'new' && state !== 'existing') return false
-  if (sightings.some(({ seat }) => seat !== undefined && seat.clientURLs.length > 0)) return false
-  return sightings.some(
-    ({ listing: { roster }, seat }) =>
-      (seat === undefined ? idOfDisk(roster, disk) : roster?.disks[seat.id]) !== undefined,
+  if (peers.some(({ listedSelf }) => listedSelf !== undefined && listedSelf.clientURLs.length > 0)) return false
+  return peers.some(
+    ({ listing: { roster }, listedSelf }) =>
+      (listedSelf === undefined ? memberIdOfDisk(roster, disk) : roster?.disks[listedSelf.id]) !== undefined,
   )
 }
 
-/** Why a member ends that finds no free seat; undefined where it may ask for a new one. */
-function withoutSeat(
-  seeker: Seeker,
-  sightings: readonly Sighting[],
+/** The error of a member that finds no free member id. Undefined if it may request a new one. */
+function rejectionIfNoFreeId(
+  joiner: JoiningMember,
+  peers: readonly RunningPeer[],
   isTaken: (id: MemberId) => boolean,
-): Refusal | undefined {
-  if (seeker.mayRejoin) return undefined
-  const seats = sightings.flatMap(({ seat }) => seat?.id ?? [])
-  const lost = seats.find(isTaken)
-  if (lost !== undefined) return seeker.state === 'restored' ? restoredAlone(lost) : taken(lost)
-  return seats.length === 0 ? removed(sightings[0]?.url) : undefined
+): AdmissionRejection | undefined {
+  if (joiner.mayRejoin) return undefined
+  const listedIds = peers.flatMap(({ listedSelf }) => listedSelf?.id ?? [])
+  const lost = listedIds.find(isTaken)
+  if (lost !== undefined)
+    return joiner.state === 'restored' ? restoredAloneRejection(lost) : alreadyBootstrappedRejection(lost)
+  return listedIds.length === 0 ? memberRemovedRejection(peers[0]?.url) : undefined
 }
 
-function requestOf(
-  kind: SeatWish['kind'],
-  { url, listing, seat }: Sighting,
-  seeker: Seeker,
-  { disk, replaces }: Application,
-): readonly Request[] {
+function joinRequestsTo(
+  kind: JoinRequest['kind'],
+  { url, listing, listedSelf }: RunningPeer,
+  joiner: JoiningMember,
+  { disk, replaces }: JoinProgress,
+): readonly AddressedJoinRequest[] {
   const { clusterId, roster } = listing
-  // A roster names a disk that is in no list when its replacement was cut short.
-  const memberId = seat?.id ?? idOfDisk(roster, disk) ?? replaces ?? seeker.identity?.memberId
+  // After an interrupted replacement, the binding table names a data directory whose id is not in the member list.
+  const memberId = listedSelf?.id ?? memberIdOfDisk(roster, disk) ?? replaces ?? joiner.identity?.memberId
   if (memberId === undefined || roster === undefined) return []
-  const peerUrls = seat?.peerURLs ?? seeker.peerUrls
-  const wish = { clusterId, founding: roster.founding, memberId, disk, peerUrls }
-  return [{ url, wish: { kind: seeker.state === 'damaged' ? 'confirm' : kind, ...wish } }]
+  const peerUrls = listedSelf?.peerURLs ?? joiner.peerUrls
+  const joinRequest = { clusterId, founding: roster.founding, memberId, disk, peerUrls }
+  return [{ url, joinRequest: { kind: joiner.state === 'damaged' ? 'confirm' : kind, ...joinRequest } }]
 }
 
-function idOfDisk(roster: RosterData | undefined, disk: string): MemberId | undefined {
+function memberIdOfDisk(roster: BindingTableData | undefined, disk: string): MemberId | undefined {
   return Object.entries(roster?.disks ?? {}).find(([, known]) => known === disk)?.[0] as MemberId | undefined
 }
 
-/** Why these answers are of no use. */
-function reasonsOf(answers: readonly Answer[], { identity, peerUrls, state }: Seeker): readonly string[] {
-  const reasons = answers.map((answer) => {
-    if ('silence' in answer) return answer.silence
-    const { url } = answer
-    if ('applicant' in answer) {
-      const isAlike = identity === undefined || answer.applicant.clusterId === identity.clusterId
-      return isAlike ? `${url} has no cluster yet either` : `${url} waits to found another cluster: compare the flags`
+/** Explains for the log why these probe results allow no progress. */
+function waitReasons(
+  probes: readonly PeerProbeResult[],
+  { identity, peerUrls, state }: JoiningMember,
+): readonly string[] {
+  const reasons = probes.map((probe) => {
+    if ('silence' in probe) return probe.silence
+    const { url } = probe
+    if ('applicant' in probe) {
+      const isSameCluster = identity === undefined || probe.applicant.clusterId === identity.clusterId
+      return isSameCluster
+        ? `${url} has no cluster yet either`
+        : `${url} waits to found another cluster: compare the flags`
     }
-    const { clusterId } = answer.listing
+    const { clusterId } = probe.listing
     if (identity === undefined) return `no member of cluster ${clusterId} has the peer URLs ${peerUrls.join(', ')}`
     if (clusterId === identity.clusterId) return `${url} belongs to another founding of cluster ${clusterId}`
     return `${url} belongs to another cluster (MUSTER_PEER_CLUSTER: cluster id differs: it is ${identity.clusterId} here and ${clusterId} there)`

@@ -1,19 +1,19 @@
 /**
- * From a data directory without a seat to one that a replica can start on.
+ * Turns a data directory that is not bound to a member id into one that a replica can start on.
  *
- * Owns: what flags and directory make of a seeker, and the facts that give it its seat. The id of a disk stands in the same log as
- * its votes, so neither outlives the other. Leaves to `seek.ts` how the seat is found.
+ * `join-loop.ts` obtains the binding. The id of the data directory is stored in the same log as its votes, so neither can outlive the
+ * other.
  */
 import type { MemberJson } from '../../api.ts'
 import type { StoreOptions } from '../../store/options.ts'
-import type { Disk, Identity, MemberState } from '../disk.ts'
-import type { RosterData } from '../membership/roster.ts'
-import { saveState, seatFacts } from '../saving/save-state.ts'
+import type { Disk, MemberIdentity, StoredMemberState } from '../disk.ts'
+import type { BindingTableData } from '../membership/binding-table.ts'
+import { bindingMetadata, saveState } from '../saving/save-state.ts'
 import { bootstrap, type InitialMember, initialIdentity } from '../start/bootstrap.ts'
-import { joining } from '../start/joining.ts'
-import type { Refusal } from './refusals.ts'
-import { type SeekPorts, seek } from './seek.ts'
-import type { Application, Seeker } from './seeker.ts'
+import { joiningState } from '../start/joining.ts'
+import { type JoinLoopPorts, runJoinLoop } from './join-loop.ts'
+import type { AdmissionRejection } from './rejections.ts'
+import type { JoiningMember, JoinProgress } from './types.ts'
 
 /** The flags that matter for a start. */
 export interface StartFlags {
@@ -27,28 +27,28 @@ export interface StartFlags {
   readonly isDiscovered?: boolean
 }
 
-/** What is known of data that are gone. */
-export interface Past extends Identity {
-  /** Everybody, this member included. */
+/** The recorded identity and cluster of a member whose data are lost. */
+export interface LostMemberInfo extends MemberIdentity {
+  /** All members, including this one. */
   readonly members: readonly MemberJson[]
-  /** Missing in notes of format 2. */
+  /** The cluster incarnation. Absent in records of format 2. */
   readonly founding?: string
 }
 
-/** What a data directory holds, if it has no seat. */
-export type Unseated =
+/** The contents of a data directory that is not bound to a member id. */
+export type UnboundDirectory =
   | { readonly holds: 'nothing' }
-  | { readonly holds: 'backup'; readonly restored: MemberState }
-  | { readonly holds: 'lost' | 'damaged'; readonly past: Past | undefined }
+  | { readonly holds: 'backup'; readonly restored: StoredMemberState }
+  | { readonly holds: 'lost' | 'damaged'; readonly past: LostMemberInfo | undefined }
 
-export function seekerOf(flags: StartFlags, directory: Unseated): Seeker {
+export function joiningMemberOf(flags: StartFlags, directory: UnboundDirectory): JoiningMember {
   const { name, peerUrls, initialCluster, token, mayRejoin } = flags
-  const flagged = initialCluster.filter((member) => member.name !== name).flatMap((member) => member.peerUrls)
-  const seeker = { name, peerUrls, flaggedUrls: peerUrls, initialCluster, mayRejoin, founding: undefined }
+  const urlsFromFlags = initialCluster.filter((member) => member.name !== name).flatMap((member) => member.peerUrls)
+  const joiner = { name, peerUrls, advertisedUrls: peerUrls, initialCluster, mayRejoin, founding: undefined }
   if (directory.holds === 'nothing') {
     const state = flags.initialClusterState
     const identity = state === 'new' ? initialIdentity(initialCluster, name, token) : undefined
-    return { ...seeker, state, identity, otherUrls: flagged }
+    return { ...joiner, state, identity, otherUrls: urlsFromFlags }
   }
   const past =
     directory.holds === 'backup'
@@ -56,57 +56,64 @@ export function seekerOf(flags: StartFlags, directory: Unseated): Seeker {
       : directory.past
   const listed = past?.members.filter(({ id }) => id !== past.memberId).flatMap(({ peerURLs }) => peerURLs) ?? []
   const known = {
-    ...seeker,
+    ...joiner,
     identity: past && { clusterId: past.clusterId, memberId: past.memberId },
-    // Most members are started again without the flags that they were made with.
+    // Most members are restarted without their original flags.
     peerUrls: past?.members.find(({ id }) => id === past.memberId)?.peerURLs ?? peerUrls,
-    otherUrls: [...new Set([...listed, ...flagged])],
+    otherUrls: [...new Set([...listed, ...urlsFromFlags])],
   }
   if (directory.holds !== 'backup') return { ...known, state: directory.holds, founding: directory.past?.founding }
-  const founders = directory.restored.store.members.list().map((one) => ({ name: one.name, peerUrls: one.peerURLs }))
-  // A backup is never given up for the data of others.
-  return { ...known, state: 'restored', initialCluster: founders, mayRejoin: false }
+  const initialMembers = directory.restored.store.members
+    .list()
+    .map((member) => ({ name: member.name, peerUrls: member.peerURLs }))
+  // A restored backup is never discarded in favour of other members' data.
+  return { ...known, state: 'restored', initialCluster: initialMembers, mayRejoin: false }
 }
 
-/** A member that has its seat. */
-export interface Enrolled extends MemberState {
+/** A member whose data directory is bound to its id. `roster` is its binding table. */
+export interface Enrolled extends StoredMemberState {
   readonly kind: 'enrolled'
-  readonly roster: RosterData
+  readonly roster: BindingTableData
 }
 
-/** What an earlier start has kept that found no seat. */
-export function applicationOf(disk: Pick<Disk, 'facts'>): Application | undefined {
-  return disk.facts.application as Application | undefined
+/** The progress that an earlier, unfinished start has saved. */
+export function savedJoinProgress(disk: Pick<Disk, 'metadata'>): JoinProgress | undefined {
+  return disk.metadata.application as JoinProgress | undefined
 }
 
-/** Finds a seat for `disk`, however long that takes, and writes the facts with which every later start finds it. */
+/** Obtains a member binding for `disk`, however long that takes, and writes it to the log metadata for later starts. */
 export async function enroll(
   disk: Disk,
   flags: StartFlags,
-  directory: Unseated,
+  directory: UnboundDirectory,
   options: StoreOptions,
-  ports: SeekPorts,
-): Promise<Enrolled | Refusal> {
-  const seeker = seekerOf(flags, directory)
+  ports: JoinLoopPorts,
+): Promise<Enrolled | AdmissionRejection> {
+  const joiner = joiningMemberOf(flags, directory)
   const { token, initialCluster, isDiscovered } = flags
-  const application = {
-    ...(applicationOf(disk) ?? { disk: ports.randomId() }),
+  const progress = {
+    ...(savedJoinProgress(disk) ?? { disk: ports.randomId() }),
     ...(isDiscovered && { discovered: { token, initialCluster } }),
   }
-  const found = await seek(seeker, application, (next) => disk.write({ facts: { application: next } }, true), ports)
-  if (found.kind === 'refuse') return found
-  if (found.kind === 'confirmed') throw new TypeError('damaged data are set aside before a member is enrolled')
+  const result = await runJoinLoop(
+    joiner,
+    progress,
+    (next) => disk.write({ metadata: { application: next } }, true),
+    ports,
+  )
+  if (result.kind === 'refuse') return result
+  if (result.kind === 'confirmed') throw new TypeError('damaged data are set aside before a member is enrolled')
 
-  const { memberId, roster, listing } = found
+  const { memberId, roster, listing } = result
   if (directory.holds === 'backup') {
-    await disk.write({ facts: seatFacts(roster) }, true)
+    await disk.write({ metadata: bindingMetadata(roster) }, true)
     return { kind: 'enrolled', ...directory.restored, roster }
   }
-  const isFounder = seeker.state === 'new' && memberId === seeker.identity?.memberId
+  const isInitialMember = joiner.state === 'new' && memberId === joiner.identity?.memberId
   const { raft, store } =
-    listing === undefined || (isFounder && listing.clusterId === seeker.identity?.clusterId)
+    listing === undefined || (isInitialMember && listing.clusterId === joiner.identity?.clusterId)
       ? bootstrap(initialCluster, flags.name, token, options)
-      : joining(listing.clusterId, memberId, listing.members, options)
-  await saveState(disk, { raft, store }, seatFacts(roster))
+      : joiningState(listing.clusterId, memberId, listing.members, options)
+  await saveState(disk, { raft, store }, bindingMetadata(roster))
   return { kind: 'enrolled', raft, store, roster }
 }

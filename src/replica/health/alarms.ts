@@ -1,35 +1,34 @@
 /**
- * What is wrong with this member, for as long as it is.
+ * The active alarms and warnings of this member, at most one per code. Each new one is logged.
  *
- * Owns: one alarm of each code, and that each new one is a line in the log. `/health` fails while there is one that is no mere
- * warning. Leaves to others: finding out, and what an operator should do (`docs/errors.md`).
+ * `/health` fails while there is an alarm that is not just a warning. `docs/errors.md` describes what an operator should do.
  */
 import type { Log } from '../../platform/logger.ts'
 
 /** Codes are stable; the wording is not. */
 export type AlarmCode =
-  /** Something on this member's disk is not what was written there. */
+  /** Data on this member's disk differ from what was written. */
   | 'MUSTER_DATA_DAMAGED'
-  /** The data directory is gone, and cannot be made again. */
+  /** The data directory is gone, and cannot be recreated. */
   | 'MUSTER_DATA_GONE'
   /** This member and another one hold different data at the same index. */
   | 'MUSTER_DATA_DIFFERS'
-  /** This member and another one contradict each other about what is committed. */
+  /** This member and another one disagree about which entries are committed. */
   | 'MUSTER_LOGS_DIFFER'
 
-/** The member is healthy, and will stay so if somebody acts on the warning. */
+/** The member is healthy, and will stay so if an operator acts on the warning. */
 export type WarningCode =
-  /** There is little room left for this member's data. */
+  /** There is little disk space left for this member's data. */
   | 'MUSTER_LOW_SPACE'
   /** The store comes close to what this member's memory can hold. */
   | 'MUSTER_LOW_MEMORY'
   /** The catalog, DNS or another view of the keys leaves something out. */
   | 'MUSTER_VIEW_INCOMPLETE'
-  /** Too few members have room, or one has no memory left: what would grow the store is refused. */
+  /** Too few members have disk space, or one has no memory left. Writes that would grow the store are rejected. */
   | 'MUSTER_NO_SPACE'
-  /** The wall clock of this member is not that of the others. */
+  /** This member's wall clock differs from those of the others. */
   | 'MUSTER_CLOCK_DIFFERS'
-  /** A member is refused because it is of another founding, or one of the two disks is not the one that voted. */
+  /** A peer is rejected because it belongs to another cluster incarnation, or its or our data directory is not the one bound to that id. */
   | 'MUSTER_FOREIGN_DATA'
   /** For some seconds this member could not confirm that its data is current. */
   | 'MUSTER_STALE'
@@ -39,14 +38,14 @@ export type WarningCode =
   | 'MUSTER_CERTIFICATE_EXPIRES'
   /** Others would refuse the certificate in this member's files. */
   | 'MUSTER_CERTIFICATE_UNUSABLE'
-  /** The member's folder describes another cluster than its data do. */
+  /** The member's folder describes a different cluster than its data. */
   | 'MUSTER_FOLDER_MISMATCH'
-  /** Its folder demands logins, and guests have all keys. */
+  /** The member's folder requires logins, but guests have access to all keys. */
   | 'MUSTER_OPEN_TO_GUESTS'
 
-export interface Alarm {
+export interface MemberAlarm {
   readonly code: AlarmCode | WarningCode
-  /** Missing: its data are in doubt, and `/health` fails. */
+  /** If absent, the member's data are in doubt, and `/health` fails. */
   readonly isWarning?: true
   /** One sentence for the operator: what was found, and what to do. */
   readonly text: string
@@ -54,20 +53,20 @@ export interface Alarm {
 
 export class Alarms {
   readonly #log: Log
-  readonly #raised = new Map<AlarmCode | WarningCode, Alarm>()
+  readonly #raised = new Map<AlarmCode | WarningCode, MemberAlarm>()
 
   constructor(log: Log) {
     this.#log = log
   }
 
-  /** Keeps the latest text of each code. The log hears of every text once. */
+  /** Raises an alarm, replacing the one with the same code. The text is logged if it has changed. */
   raise(code: AlarmCode, text: string): void {
-    if (this.#keep({ code, text })) this.#log.error({ code }, text)
+    if (this.#store({ code, text })) this.#log.error({ code }, text)
   }
 
-  /** The same for what a member lives with. */
+  /** Like `raise`, but for a warning, which does not make the member unhealthy. */
   warn(code: WarningCode, text: string): void {
-    if (this.#keep({ code, text, isWarning: true })) this.#log.warn({ code }, text)
+    if (this.#store({ code, text, isWarning: true })) this.#log.warn({ code }, text)
   }
 
   warnOrClear(code: WarningCode, text: string | undefined): void {
@@ -75,17 +74,17 @@ export class Alarms {
     else this.warn(code, text)
   }
 
-  /** What was found is mended. */
+  /** Clears an alarm or warning whose cause is resolved. */
   clear(code: AlarmCode | WarningCode): void {
     if (this.#raised.delete(code)) this.#log.info({ code }, 'this alarm is over')
   }
 
-  list(): readonly Alarm[] {
+  list(): readonly MemberAlarm[] {
     return [...this.#raised.values()]
   }
 
-  /** Returns whether it is news. */
-  #keep(alarm: Alarm): boolean {
+  /** Returns whether the alarm is new, or its text has changed. */
+  #store(alarm: MemberAlarm): boolean {
     if (this.#raised.get(alarm.code)?.text === alarm.text) return false
     this.#raised.set(alarm.code, alarm)
     return true

@@ -1,7 +1,6 @@
 /**
- * What this member counts about its talk with others, for `/v2/stats/self` and `/v2/stats/leader`.
- *
- * Owns: append counters, rates, and each follower's latency as its leader measured it. Decides nothing.
+ * Replication statistics for `/v2/stats/self` and `/v2/stats/leader`: append counters, and each follower's latency as the leader measures
+ * it.
  */
 import type { Message } from '../../raft/message.ts'
 import type { Index, MemberId } from '../../raft/types.ts'
@@ -10,7 +9,7 @@ import type { Index, MemberId } from '../../raft/types.ts'
 export interface FollowerLatency {
   current: number
   average: number
-  /** Of the squares, for the standard deviation. */
+  /** The mean of the squares, for the standard deviation. */
   averageSquare: number
   minimum: number
   maximum: number
@@ -38,18 +37,18 @@ function emptyCounts(): FollowerCounts {
 export class ReplicaStats {
   appendsSent = 0
   appendsReceived = 0
-  /** Messages of peers that found the inbox full. */
+  /** Peer messages that were dropped because the inbox was full. */
   messagesDropped = 0
   /** Leader changes that this member has seen. */
   leaderChanges = 0
   readonly followers = new Map<MemberId, FollowerCounts>()
 
-  /** Messages leave now. */
+  /** Counts outgoing messages. */
   sent(messages: readonly Message[], nowMs: number): void {
     for (const message of messages) {
       if (message.kind !== 'append') continue
       this.appendsSent++
-      const counts = this.#of(message.to)
+      const counts = this.#countsOf(message.to)
       const last = message.entries.at(-1)
       if (last === undefined || counts.sampleIndex !== 0) continue
       counts.sampleIndex = last.index
@@ -57,12 +56,12 @@ export class ReplicaStats {
     }
   }
 
-  /** Messages came in. */
+  /** Counts incoming messages. */
   received(messages: readonly Message[], nowMs: number): void {
     for (const message of messages) {
       if (message.kind === 'append') this.appendsReceived++
       if (message.kind !== 'appendReply') continue
-      const counts = this.#of(message.from)
+      const counts = this.#countsOf(message.from)
       if (message.rejected) {
         counts.fail++
         counts.sampleIndex = 0
@@ -71,18 +70,18 @@ export class ReplicaStats {
       counts.success++
       if (counts.sampleIndex === 0 || message.matchIndex < counts.sampleIndex) continue
       counts.sampleIndex = 0
-      this.#measured(counts, (nowMs - counts.sampleSentMs) / 1000)
+      this.#recordLatency(counts, (nowMs - counts.sampleSentMs) / 1000)
     }
   }
 
   /** A message to `id` was dropped. */
   failed(id: MemberId): void {
-    const counts = this.#of(id)
+    const counts = this.#countsOf(id)
     counts.fail++
     counts.sampleIndex = 0
   }
 
-  /** Members that left are counted no more. */
+  /** Deletes the counts of members that have left. */
   keepOnly(isKept: (id: MemberId) => boolean): void {
     for (const id of this.followers.keys()) if (!isKept(id)) this.followers.delete(id)
   }
@@ -92,19 +91,19 @@ export class ReplicaStats {
     this.followers.clear()
   }
 
-  #measured(counts: FollowerCounts, seconds: number): void {
+  #recordLatency(counts: FollowerCounts, seconds: number): void {
     const latency = counts.latency
     const first = latency.maximum === 0
     latency.current = seconds
     latency.minimum = first ? seconds : Math.min(latency.minimum, seconds)
     latency.maximum = Math.max(latency.maximum, seconds)
-    // An exponential mean over about a hundred samples: it forgets, so a slow start does not stain it for ever.
+    // An exponential moving average over about a hundred samples, so that a slow start does not skew it forever.
     const weight = first ? 1 : 0.01
     latency.average += weight * (seconds - latency.average)
     latency.averageSquare += weight * (seconds * seconds - latency.averageSquare)
   }
 
-  #of(id: MemberId): FollowerCounts {
+  #countsOf(id: MemberId): FollowerCounts {
     let counts = this.followers.get(id)
     if (counts === undefined) {
       counts = emptyCounts()

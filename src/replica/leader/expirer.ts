@@ -1,18 +1,18 @@
 /**
- * Leader only: proposes an expiry entry when a key falls due.
+ * Decides when the leader proposes an expiry entry.
  *
- * Owns: when to propose. What falls due is decided when the entry is applied, by its stamp; an expiry of an earlier term
- * changes nothing. One is under way at a time, so a burst of due keys costs one entry and a cluster without TTLs none.
+ * The entry's timestamp determines which keys expire when it is applied, and an expiry from an earlier term changes nothing. Only one is in
+ * flight at a time, so a burst of expiring keys costs one entry, and a cluster without TTLs none.
  */
 
 import type { Term } from '../../raft/types.ts'
 import type { ExpireCommand } from '../../store/commands/command.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
-/** Only entries save the clock. So a restart of all members gives TTLs back what has passed since the last one, which is at most this. */
+/** Only entries persist the replicated clock. A restart of all members extends TTLs by the time since the last entry, which this bounds. */
 const UNSAVED_MS_MAX = 5_000
 
-/** When an expiry is due: at the next deadline, or earlier in a quiet cluster, for the sake of its stamp. Undefined: no key has a TTL. */
+/** When to propose an expiry: at the next deadline, or earlier in an idle cluster to persist the clock. Undefined if no key has a TTL. */
 export function nextExpiryMs(store: Pick<StateMachine, 'nextDeadlineMs' | 'clockMs'>): number | undefined {
   const untilMs = store.clockMs + UNSAVED_MS_MAX
   const deadlineMs = store.nextDeadlineMs(untilMs)
@@ -20,16 +20,16 @@ export function nextExpiryMs(store: Pick<StateMachine, 'nextDeadlineMs' | 'clock
 }
 
 export class Expirer {
-  /** Number of the proposal under way; 0 for none. */
+  /** The sequence number of the proposal in flight; 0 if there is none. */
   #seq = 0
   #term: Term = 0
 
   /**
-   * Looks whether something is due.
+   * Checks whether an expiry is due.
    *
-   * @param nextDeadlineMs see `nextExpiryMs`, on the replicated clock; undefined for none, or none known yet.
-   * @param clockMs the leader's replicated clock now.
-   * @returns the command to propose, or undefined.
+   * @param nextDeadlineMs See `nextExpiryMs`. Undefined if there is no deadline, or none is known yet.
+   * @param clockMs The leader's current replicated clock.
+   * @returns The command to propose, or undefined.
    */
   due(nextDeadlineMs: number | undefined, clockMs: number, term: Term): ExpireCommand | undefined {
     if (nextDeadlineMs === undefined || nextDeadlineMs > Math.floor(clockMs)) return undefined

@@ -1,7 +1,5 @@
 /**
- * The commands that a leader proposes by itself, once a turn.
- *
- * Owns: handing them to the core. Leaves to others: when each is due (`expirer.ts`, `level-raiser.ts`).
+ * Proposes the leader's own commands, once per iteration. `expirer.ts` and `level-raiser.ts` decide when each is due.
  */
 import type { Raft } from '../../raft/raft.ts'
 import type { Membership } from '../../raft/types.ts'

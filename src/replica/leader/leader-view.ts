@@ -1,18 +1,17 @@
 /**
- * Who leads, since when, and what the replicated clock reads now: the view that clients are shown.
- *
- * Owns: the last role view, the moments of its changes, the clock between two stamps. Decides nothing: the core does.
+ * The view of leadership that clients see: the current leader, when it changed, and the replicated clock interpolated between updates. It
+ * only mirrors the Raft core.
  */
 import type { Log } from '../../platform/logger.ts'
 import type { RoleView } from '../../raft/ready.ts'
 import type { MemberId, Term } from '../../raft/types.ts'
-import type { Clock, ConditionCode } from '../ports.ts'
+import type { Clock, RequestFailureCode } from '../ports.ts'
 
 export interface LeaderViewParts {
   readonly id: MemberId
   readonly clock: Clock
   readonly log: Log
-  /** Without news of the replicated clock it is shown to go on for so long, milliseconds. */
+  /** How long the replicated clock is extrapolated without an update. */
   readonly clockAheadMsMax: number
   /** The member's term when it starts. */
   readonly term: Term
@@ -24,9 +23,9 @@ export class LeaderView {
   readonly #parts: LeaderViewParts
   #role: RoleView
   #sinceWallMs = 0
-  /** Monotonic time of the same. */
+  /** The monotonic time of the last leader change. */
   #changedMs: number
-  #heardMs: number
+  #lastContactMs: number
   #clockSeenMs = 0
   #clockSeenAtMs: number
 
@@ -34,7 +33,7 @@ export class LeaderView {
     this.#parts = parts
     this.#role = { role: 'follower', term: parts.term, leader: undefined }
     this.#changedMs = parts.clock.monotonicMs()
-    this.#heardMs = this.#changedMs
+    this.#lastContactMs = this.#changedMs
     this.#clockSeenAtMs = this.#changedMs
   }
 
@@ -47,15 +46,14 @@ export class LeaderView {
     return this.#sinceWallMs
   }
 
-  /** A peer was heard of. */
-  heard(nowMs: number): void {
-    this.#heardMs = nowMs
+  recordPeerContact(nowMs: number): void {
+    this.#lastContactMs = nowMs
   }
 
-  /** Why a write that was handed to a leader, and began at `startedMs`, may have heard nothing until now. */
-  explain(startedMs: number): ConditionCode {
+  /** Chooses the failure code of a write that began at `startedMs`, was sent to a leader and has timed out. */
+  timeoutCode(startedMs: number): RequestFailureCode {
     if (this.#changedMs >= startedMs) return 'MUSTER_TIMEOUT_LEADER_LOST'
-    return this.#heardMs < startedMs ? 'MUSTER_TIMEOUT_CONNECTION_LOST' : 'MUSTER_TIMEOUT'
+    return this.#lastContactMs < startedMs ? 'MUSTER_TIMEOUT_CONNECTION_LOST' : 'MUSTER_TIMEOUT'
   }
 
   /** The core's view changed. Returns whether this member has just become the leader. */
@@ -74,14 +72,14 @@ export class LeaderView {
     return before.role !== view.role && view.role === 'leader'
   }
 
-  /** The core's replicated clock at `nowMs`. */
-  noteClock(clockMs: number, nowMs: number): void {
+  /** Records the core's replicated clock as of `nowMs`. */
+  recordClock(clockMs: number, nowMs: number): void {
     if (clockMs === this.#clockSeenMs) return
     this.#clockSeenMs = clockMs
     this.#clockSeenAtMs = nowMs
   }
 
-  /** The replicated clock as this member can know it now. Stands still while there is no leader. */
+  /** This member's estimate of the replicated clock. It does not advance while there is no leader. */
   clockNowMs(): number {
     if (this.#role.leader === undefined) return this.#clockSeenMs
     const sinceMs = this.#parts.clock.monotonicMs() - this.#clockSeenAtMs

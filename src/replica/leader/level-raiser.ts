@@ -1,8 +1,9 @@
 /**
- * Leader only: raises the level of the cluster (`store/commands/feature-level.ts`) to that of fences, once it has users or roles and every member agrees.
+ * Decides when the leader raises the feature level (`store/commands/feature-level.ts`) to `fences`: once the cluster has users or roles,
+ * and every member agrees.
  *
- * A disconnected member counts with its last handshake, because fences are needed most while a member is cut off. If it was downgraded
- * meanwhile, the handshake keeps it out until it is upgraded again. A member that is added later with too low a level never becomes a voter.
+ * For a disconnected member its last handshake counts, because fences are needed most during a partition. If it was downgraded meanwhile,
+ * the handshake keeps it out until it is upgraded again. A member that is added later with too low a level never becomes a voter.
  */
 
 import type { MemberId, Membership, Term } from '../../raft/types.ts'
@@ -10,12 +11,12 @@ import type { RaiseLevelCommand } from '../../store/commands/command.ts'
 import { FeatureLevel } from '../../store/commands/feature-level.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
-/** The highest level that a member agrees to, this one included. 0: it has not been reached since this process started. */
+/** Returns the highest feature level that a member, possibly this one, agrees to. 0 if it has not been reached since this process started. */
 export type AgreedLevel = (id: MemberId) => number
 
 export class LevelRaiser {
   readonly #agreed: AgreedLevel
-  /** A leader's own entry is lost only with its term. */
+  /** One proposal per term is enough, because a leader's own entry can be lost only when its term ends. */
   #proposedTerm = 0
 
   constructor(agreed: AgreedLevel) {

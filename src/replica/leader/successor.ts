@@ -1,12 +1,10 @@
 /**
- * Who leads after this member.
- *
- * Owns: the choice of a successor for a hand-over. The core decides whether and when it takes place.
+ * Chooses the target of a leadership transfer.
  */
 import type { FollowerStatus, RaftStatus } from '../../raft/raft.ts'
 import type { MemberId } from '../../raft/types.ts'
 
-/** The voter that was heard of lately and is closest behind this leader; undefined on others, and when there is none. */
+/** Returns the recently active voter with the longest log. Undefined if there is none, or this member is not the leader. */
 export function successorOf(status: RaftStatus): MemberId | undefined {
   if (status.role !== 'leader') return undefined
   let successor: FollowerStatus | undefined

@@ -1,41 +1,41 @@
 /**
- * Where other members may be, besides the peer URLs in the list of members.
+ * Tracks extra URLs at which other members may be reachable, besides those in the member list, and the order in which to try them.
  *
- * Owns: these further URLs, and the order in which all are tried. They are never replicated or written: the list changes only when an
- * operator says so. Whoever answers at such a URL has to pass the handshake like anybody else.
+ * Extra URLs are never replicated or saved, because only an operator changes the list. A peer at such a URL has to pass the usual
+ * handshake.
  */
 import type { MemberId } from '../../raft/types.ts'
 
-export class Addresses {
-  readonly #further = new Map<MemberId, readonly string[]>()
-  /** Members that last answered at a further URL. */
+export class PeerAddresses {
+  readonly #extraUrls = new Map<MemberId, readonly string[]>()
+  /** The URL at which each member with extra URLs was last reached. */
   readonly #reached = new Map<MemberId, string>()
 
-  /** The listed URLs come first until another has answered: flags that are out of date name addresses where nobody is. */
+  /** Returns the URLs to try. Listed URLs come first until an extra URL has worked, because outdated flags can name dead addresses. */
   of(id: MemberId, listed: readonly string[]): readonly string[] {
-    const further = this.#further.get(id) ?? []
-    const reached = further.filter((url) => url === this.#reached.get(id))
-    return [...new Set([...reached, ...listed, ...further])]
+    const extra = this.#extraUrls.get(id) ?? []
+    const reached = extra.filter((url) => url === this.#reached.get(id))
+    return [...new Set([...reached, ...listed, ...extra])]
   }
 
-  /** Replaces what was known of `id`. Returns whether that is news. */
+  /** Replaces the extra URLs of `id`. Returns whether they changed. */
   suggest(id: MemberId, urls: readonly string[]): boolean {
-    if (urls.join() === (this.#further.get(id) ?? []).join()) return false
-    this.#further.set(id, urls)
+    if (urls.join() === (this.#extraUrls.get(id) ?? []).join()) return false
+    this.#extraUrls.set(id, urls)
     return true
   }
 
-  /** `id` has answered at `url`. Returns whether the order may have changed. */
+  /** Records that `id` was reached at `url`. Returns whether the order may have changed. */
   reached(id: MemberId, url: string): boolean {
-    if (!this.#further.has(id)) return false
+    if (!this.#extraUrls.has(id)) return false
     this.#reached.set(id, url)
     return true
   }
 
   keepOnly(isKept: (id: MemberId) => boolean): void {
-    for (const id of this.#further.keys()) {
+    for (const id of this.#extraUrls.keys()) {
       if (isKept(id)) continue
-      this.#further.delete(id)
+      this.#extraUrls.delete(id)
       this.#reached.delete(id)
     }
   }

@@ -1,68 +1,70 @@
 /**
- * Changes of the membership that clients of this member wait for.
+ * The queue of membership changes that this member's clients wait for. It proposes one at a time, and handles retries and deadlines.
  *
- * Owns: their queue, one proposed at a time, asking again, deadlines, the answers. What has been made already changes nothing when
- * it comes a second time (`member-entry.ts`), so unlike a write a change may be proposed again while its fate is open: a leader
- * drops it without a word while another one is under way. Calls nobody back but in `flush`.
+ * A leader silently drops a change while another is in progress. Changes are idempotent (`member-entry.ts`), so unlike a write, a change
+ * may be proposed again while its outcome is unknown. Callbacks run only in `flush`.
  */
 
 import type { Raft } from '../../raft/raft.ts'
 import type { Proposal } from '../../raft/types.ts'
-import type { Condition, ConditionCode } from '../ports.ts'
-import { condition } from '../requests/waiters.ts'
-import type { MemberChange, MemberRefusal, MemberRequest } from './member-entry.ts'
+import type { RequestFailure, RequestFailureCode } from '../ports.ts'
+import { requestFailure } from '../requests/waiters.ts'
+import type { MemberChange, MemberChangeRejection, MemberRequest } from './member-entry.ts'
 
-/** What a change ends in: made, refused when it was applied, or what kept it from that. */
-export type MemberAnswer = { readonly ok: true } | { readonly ok: false; readonly refusal: MemberRefusal } | Condition
+/** The result of a change: applied, rejected when its entry was applied, or failed before that. */
+export type MemberChangeResult =
+  | { readonly ok: true }
+  | { readonly ok: false; readonly refusal: MemberChangeRejection }
+  | RequestFailure
 
-interface Waiting {
+interface PendingMemberChange {
   readonly request: MemberRequest
-  readonly done: (answer: MemberAnswer) => void
+  readonly done: (result: MemberChangeResult) => void
   readonly deadlineMs: number
-  /** As it is proposed: made when that is first due, and again when another change came before it. */
+  /** The change to propose. It is prepared on first use, and again if another change overtook it. */
   change: MemberChange | undefined
-  /** Under which it was proposed. */
+  /** The sequence numbers under which it was proposed. */
   readonly seqs: number[]
   retryMs: number
 }
 
-/** Changes that may wait at this member; they are asked for by hand, or by a machine that went astray. */
+/** Changes that may wait at this member. They are manual operations, so more suggest a runaway script. */
 const WAITING_MAX = 16
-/** Asked again after so long. Milliseconds. */
+/** The interval at which a change is proposed again. */
 const RETRY_MS = 200
 
-const MADE: MemberAnswer = { ok: true }
+const APPLIED: MemberChangeResult = { ok: true }
 
-/** What changes are proposed with. */
+/** Turns requests into changes, and changes into proposals. */
 export interface ChangeProposer {
-  /** The change that a request asks for now, given what this member has applied. */
+  /** Builds the change for a request, based on this member's applied state. */
   prepare(request: MemberRequest): MemberChange
-  number(change: MemberChange): Proposal
+  toProposal(change: MemberChange): Proposal
 }
 
-export class MemberChanges {
+export class MemberChangeQueue {
   /** In order of arrival, and so of deadline. Only the first is proposed. */
-  readonly #waiting: Waiting[] = []
-  #answers: (() => void)[] = []
-  /** The core took none: it is asked again at the next tick, and not in each of thousands of turns until then. */
-  #isPut = false
+  readonly #waiting: PendingMemberChange[] = []
+  #callbacks: (() => void)[] = []
+  /** The core rejected the proposal. It is retried at the next tick, instead of in each of thousands of iterations until then. */
+  #waitsForTick = false
 
-  /** Takes a change to be proposed. False: too many wait. */
-  add(request: MemberRequest, done: (answer: MemberAnswer) => void, deadlineMs: number): boolean {
+  /** Queues a change. Returns false if the queue is full. */
+  add(request: MemberRequest, done: (result: MemberChangeResult) => void, deadlineMs: number): boolean {
     if (this.#waiting.length >= WAITING_MAX) return false
     const retryMs = Number.NEGATIVE_INFINITY
     this.#waiting.push({ request, done, deadlineMs, change: undefined, seqs: [], retryMs })
     return true
   }
 
-  /** Once a turn: proposes the first change, if it is time to. */
+  /** Called once per iteration. Proposes the first change if it is due. */
   propose(raft: Pick<Raft, 'propose'>, nowMs: number, proposer: ChangeProposer): void {
     const first = this.#waiting[0]
-    if (first === undefined || this.#isPut || nowMs < first.retryMs) return
+    if (first === undefined || this.#waitsForTick || nowMs < first.retryMs) return
     first.change ??= proposer.prepare(first.request)
-    const proposal = proposer.number(first.change)
+    const proposal = proposer.toProposal(first.change)
     if (raft.propose([proposal]) !== 'accepted') {
-      this.#isPut = true
+      this.#waitsForTick = true
       return
     }
     first.seqs.push(proposal.seq)
@@ -70,46 +72,46 @@ export class MemberChanges {
   }
 
   /** An entry of this member with number `seq` was applied. */
-  applied(seq: number, refusal: MemberRefusal | undefined): void {
+  applied(seq: number, refusal: MemberChangeRejection | undefined): void {
     const at = this.#waiting.findIndex(({ seqs }) => seqs.includes(seq))
     const waiting = this.#waiting[at]
     if (waiting === undefined) return
     if (refusal !== 'overtaken') {
-      this.#end(at, refusal === undefined ? MADE : { ok: false, refusal })
+      this.#complete(at, refusal === undefined ? APPLIED : { ok: false, refusal })
       return
     }
     waiting.change = undefined
     waiting.retryMs = Number.NEGATIVE_INFINITY
   }
 
-  /** A snapshot jumped over entries: whether those that were proposed are among them is not known any more. */
-  jumped(): void {
+  /** Fails the changes that were already proposed, because it is unknown whether the snapshot includes them. */
+  onSnapshotInstalled(): void {
     for (let at = this.#waiting.length - 1; at >= 0; at--) {
-      if ((this.#waiting[at]?.seqs.length ?? 0) > 0) this.#end(at, condition('MUSTER_TIMEOUT_LEADER_LOST'))
+      if ((this.#waiting[at]?.seqs.length ?? 0) > 0) this.#complete(at, requestFailure('MUSTER_TIMEOUT_LEADER_LOST'))
     }
   }
 
-  /** Once a tick: ends what waited too long. It may still be made. */
+  /** Called every tick. Fails changes that have timed out. They may still be applied. */
   expire(nowMs: number): void {
-    this.#isPut = false
+    this.#waitsForTick = false
     while ((this.#waiting[0]?.deadlineMs ?? Number.POSITIVE_INFINITY) <= nowMs)
-      this.#end(0, condition('MUSTER_TIMEOUT'))
+      this.#complete(0, requestFailure('MUSTER_TIMEOUT'))
   }
 
-  endAll(code: ConditionCode): void {
-    while (this.#waiting.length > 0) this.#end(0, condition(code))
+  failAll(code: RequestFailureCode): void {
+    while (this.#waiting.length > 0) this.#complete(0, requestFailure(code))
   }
 
-  /** Calls back everyone whose answer is decided. */
+  /** Runs the callbacks of all completed changes. */
   flush(): void {
-    if (this.#answers.length === 0) return
-    const answers = this.#answers
-    this.#answers = []
-    for (const answer of answers) answer()
+    if (this.#callbacks.length === 0) return
+    const callbacks = this.#callbacks
+    this.#callbacks = []
+    for (const callback of callbacks) callback()
   }
 
-  #end(at: number, answer: MemberAnswer): void {
+  #complete(at: number, result: MemberChangeResult): void {
     const [waiting] = this.#waiting.splice(at, 1)
-    if (waiting !== undefined) this.#answers.push(() => waiting.done(answer))
+    if (waiting !== undefined) this.#callbacks.push(() => waiting.done(result))
   }
 }

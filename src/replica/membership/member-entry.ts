@@ -1,24 +1,24 @@
 /**
- * What a membership entry of the log holds: one change of the cluster, in raft and in the member list alike.
+ * The contents of a membership entry: one change to both the Raft membership and the member list.
  *
- * Owns: the changes, their bytes, what each means to the core and to the store, and which of them are refused when they are
- * applied. Every replica decides that alike. Leaves to others: who asks (`member-changes.ts`, `learner-promotion.ts`).
+ * This file encodes changes, maps them to the core and the store, and validates them when they are applied, with the same result on every
+ * replica.
  *
- * A member comes in two steps and goes in two, of which clients see the first: `add` makes a learner, which the leader
- * promotes once it has caught up; `remove` takes the vote, and the leader forgets the learner that is left a little later.
+ * Adding and removing each take two steps, and clients see the first. `add` creates a learner, which the leader promotes once it has caught
+ * up. `remove` demotes the member to a learner, which the leader drops (`forget`) a little later.
  */
 import assert from 'node:assert'
 import { type MemberId, type Membership, type MembershipChange, memberId } from '../../raft/types.ts'
 import type { Command } from '../../store/commands/command.ts'
 import type { StoredMemberList } from '../../store/tree/members.ts'
 
-/** Asked for by an operator, or for a disk that wants a seat (`admission/seats.ts`). */
+/** A change requested by an operator, or on behalf of a joining member (`admission/join-handler.ts`). */
 export type MemberRequest =
   | { readonly kind: 'add'; readonly id: MemberId; readonly peerUrls: readonly string[] }
   | { readonly kind: 'update'; readonly id: MemberId; readonly peerUrls: readonly string[] }
-  /** `forDisk`: it makes way for that disk, which is to have the id `successorId`. */
+  /** `forDisk` is the data directory that replaces the member. It gets the id that `successorId` computes. */
   | { readonly kind: 'remove'; readonly id: MemberId; readonly forDisk?: string }
-  /** From now on only this disk may be that member. */
+  /** Binds the member id to the data directory `disk`. */
   | { readonly kind: 'claim'; readonly id: MemberId; readonly disk: string }
 
 export type MemberChange =
@@ -28,38 +28,40 @@ export type MemberChange =
       readonly id: MemberId
       readonly peerUrls: readonly string[]
       /**
-       * Store index of the last change of `id` that the member which proposes this had seen; 0: it had not heard of `id`. Not what
-       * stood there, which may have been put back since. Undefined in entries of before it was noted.
+       * The store index of the last change of `id` that the proposer had seen, or 0 if it did not know `id`. The URLs themselves would not
+       * do, since they may have been changed back. Undefined in entries that predate this field.
        */
       readonly seenIndex: number | undefined
     }
   /** The learner has caught up: it votes from now on. */
   | { readonly kind: 'promote'; readonly id: MemberId }
-  /** The member was removed, and has had time to end what it was doing. */
+  /** The member was removed, and has had time to finish its pending requests. */
   | { readonly kind: 'forget'; readonly id: MemberId }
 
-/** Why a change is not made. */
-export type MemberRefusal =
+/** The reason why a change is rejected. */
+export type MemberChangeRejection =
   | 'idExists'
   | 'idRemoved'
   | 'idNotFound'
   /** Another member has one of the URLs. */
   | 'peerUrlExists'
-  /** An update that was asked for again finds that a later one was made meanwhile: nobody may undo that. */
+  /** A retried update would undo a later one. */
   | 'overtaken'
-  /** `LEARNERS_MAX` wait for their vote, or have lost it a moment ago. */
+  /** There are already `LEARNERS_MAX` learners, joining or leaving. */
   | 'tooManyLearners'
-  /** Nobody would be left to vote. */
+  /** No voter would remain. */
   | 'lastVoter'
 
 const KINDS: readonly string[] = ['add', 'update', 'remove', 'promote', 'forget'] satisfies MemberChange['kind'][]
 const VERSION = 1
-/** Each costs the leader memory, a connection that is dialled for ever, and a place in the log that must be kept. Voters are bounded by what runs. */
+/**
+ * Each learner costs the leader memory, endless redialling and retained log. Voters need no limit, since only running members are promoted.
+ */
 export const LEARNERS_MAX = 16
 
 /**
- * The bytes of a change, as they stand in the log: JSON of `[version, kind, id, peerUrls, seenIndex, disk]`, the last two only where
- * needed. A claim is written as an `add` with a disk.
+ * Encodes a change for the log, as JSON of `[version, kind, id, peerUrls, seenIndex, disk]`. The last two are written only where needed. A
+ * claim is written as an `add` with a disk.
  */
 export function encodeMemberChange(change: MemberChange): Uint8Array {
   const disk = change.kind === 'claim' ? change.disk : change.kind === 'remove' ? change.forDisk : undefined
@@ -86,12 +88,12 @@ export function decodeMemberChange(data: Uint8Array): MemberChange {
   return { ...change, kind, seenIndex: typeof seenIndex === 'number' ? seenIndex : undefined }
 }
 
-/** Why `change` is refused in a cluster of this membership and list; undefined when it is made. */
-export function refusalOf(
+/** Returns why `change` is rejected, given this membership and member list, or undefined if it is valid. */
+export function validateMemberChange(
   change: MemberChange,
   membership: Membership,
   members: StoredMemberList,
-): MemberRefusal | undefined {
+): MemberChangeRejection | undefined {
   const { id } = change
   const { voters } = membership
   switch (change.kind) {
@@ -121,7 +123,7 @@ export function refusalOf(
   }
 }
 
-/** What the core is told of a change that is made. */
+/** The Raft membership change that an accepted change implies, if any. */
 export function coreChangeOf({ kind, id }: MemberChange): MembershipChange | undefined {
   switch (kind) {
     case 'add':
@@ -138,7 +140,7 @@ export function coreChangeOf({ kind, id }: MemberChange): MembershipChange | und
   }
 }
 
-/** What the store is told of a change that is made. */
+/** The store command that an accepted change implies, if any. */
 export function storeCommandOf(change: MemberChange): Command | undefined {
   const { id } = change
   switch (change.kind) {

@@ -1,9 +1,8 @@
 /**
- * Large proposals at a leader, a few at a time, with rests between them.
+ * Throttles large proposals at the leader, both its own and those that followers forward.
  *
- * Owns: which of them may be appended now, whoever proposed them, and those of followers until then. Leaves to others: appending them
- * (`raft/`), waiting clients (`waiters.ts`). A large entry holds each member's loop and disk for a while, and everything proposed
- * meanwhile waits behind it. So one follows the other only after a rest, in which others are quick.
+ * A large entry blocks each member's event loop and disk for a while, and delays everything proposed meanwhile. So large entries are
+ * appended in small batches, with a pause after each in which small writes get through quickly.
  */
 
 import type { Propose } from '../../raft/message.ts'
@@ -11,50 +10,50 @@ import type { Index, Proposal, Term } from '../../raft/types.ts'
 import { isOfKind } from '../../store/commands/command-codec.ts'
 
 export interface LargeBounds {
-  /** Bytes of a command up to which it is a small one, and waits for no other. */
+  /** A command up to this size counts as small, and is never throttled. */
   readonly smallBytesMax: number
-  /** Bytes of large ones that are appended together; a longer one is alone. */
-  readonly togetherBytesMax: number
-  /** Bytes of followers' large ones that wait here. More are dropped, as a leader drops what it cannot take: their origin waits. */
+  /** Bytes of large proposals in one batch. A larger proposal is appended alone. */
+  readonly batchBytesMax: number
+  /** Bytes of large forwarded proposals that may be held back. More are dropped, and time out at their origin. */
   readonly heldBytesMax: number
-  /** The rest, as a multiple of the time that the last ones took, and at most. Milliseconds. */
-  readonly restShare: number
-  readonly restMsMax: number
+  /** The pause after a batch, as a multiple of the time that the batch took, and its upper limit. */
+  readonly pauseFactor: number
+  readonly pauseMsMax: number
 }
 
 export class LargeProposals {
   readonly #bounds: LargeBounds
-  /** Of followers, in order of arrival. */
+  /** Large proposals from followers, in order of arrival. */
   #held: Propose[] = []
   #heldBytes = 0
-  /** The last entry of those under way; undefined when none is. */
+  /** The last index of the batch in flight; undefined if there is none. */
   #lastIndex: Index | undefined
   #beganMs = 0
-  #restsUntilMs = 0
-  /** Something small was proposed since the last rest began: without it nobody needs one. */
-  #isAnySmall = false
-  /** Whose turn it is when both wait: this member's clients, or followers. */
-  #isOwnTurn = false
+  #pausedUntilMs = 0
+  /** A small write was proposed since the last pause began. Otherwise no pause is needed. */
+  #sawSmallProposal = false
+  /** Alternates between this member's clients and followers when both are waiting. */
+  #prefersOwn = false
   #term: Term = 0
 
   constructor(bounds: LargeBounds) {
     this.#bounds = bounds
   }
 
-  /** Renewals are long only because many share an entry. With rests between them, a fleet would expire while they wait. */
+  /** Renewals are exempt: their entries are long only because many keys share one, and pauses would let those keys expire. */
   isLarge({ data }: Proposal): boolean {
     return data.length > this.#bounds.smallBytesMax && !isOfKind(data, 'renew')
   }
 
-  /** Something small is proposed here. */
+  /** Records that a small write was proposed. */
   noteSmall(): void {
-    this.#isAnySmall = true
+    this.#sawSmallProposal = true
   }
 
-  /** Keeps what is large of a follower's proposals, and returns the rest, if there is any. */
-  sift(message: Propose): Propose | undefined {
+  /** Holds back the large proposals of a follower's message. Returns a message with the others, if there are any. */
+  holdBackLarge(message: Propose): Propose | undefined {
     const large = message.proposals.filter((proposal) => this.isLarge(proposal))
-    if (large.length < message.proposals.length) this.#isAnySmall = true
+    if (large.length < message.proposals.length) this.#sawSmallProposal = true
     if (large.length === 0) return message
     const bytes = bytesOf(large)
     if (this.#heldBytes + bytes <= this.#bounds.heldBytesMax) {
@@ -66,60 +65,63 @@ export class LargeProposals {
   }
 
   /**
-   * Whether the next may be appended by the leader of `term`.
+   * Whether the leader of `term` may append the next batch.
    *
-   * @param writtenIndex Up to here entries are applied, and their turn is over.
+   * @param writtenIndex The last entry that is applied and whose iteration has finished.
    */
-  isOpen(term: Term, nowMs: number, writtenIndex: Index): boolean {
-    if (term !== this.#term) this.#begin(term)
+  mayAppend(term: Term, nowMs: number, writtenIndex: Index): boolean {
+    if (term !== this.#term) this.#resetForTerm(term)
     if (this.#lastIndex !== undefined) {
       if (writtenIndex < this.#lastIndex) return false
       this.#lastIndex = undefined
-      const { restShare, restMsMax } = this.#bounds
-      this.#restsUntilMs = this.#isAnySmall ? nowMs + Math.min((nowMs - this.#beganMs) * restShare, restMsMax) : nowMs
-      this.#isAnySmall = false
+      const { pauseFactor, pauseMsMax } = this.#bounds
+      this.#pausedUntilMs = this.#sawSmallProposal
+        ? nowMs + Math.min((nowMs - this.#beganMs) * pauseFactor, pauseMsMax)
+        : nowMs
+      this.#sawSmallProposal = false
     }
-    return nowMs >= this.#restsUntilMs
+    return nowMs >= this.#pausedUntilMs
   }
 
   /**
-   * Takes what is appended next, of those held here and of `own`, in turn.
+   * Picks the next batch, alternating between held-back proposals and `own`.
    *
-   * @param own this member's own that wait, in order. @returns some of the first of them, or a follower's; undefined: nothing waits.
+   * @param own This member's waiting large proposals, in order.
+   * @returns The number of leading `own` proposals to append, or a follower's message, or undefined if nothing is waiting.
    */
   next(own: readonly Proposal[]): { readonly ownCount: number } | Propose | undefined {
     const [held] = this.#held
-    if (held !== undefined && (own.length === 0 || !this.#isOwnTurn)) {
-      this.#isOwnTurn = true
+    if (held !== undefined && (own.length === 0 || !this.#prefersOwn)) {
+      this.#prefersOwn = true
       this.#held.shift()
       this.#heldBytes -= bytesOf(held.proposals)
       return held
     }
     if (own.length === 0) return undefined
-    this.#isOwnTurn = false
+    this.#prefersOwn = false
     let bytes = 0
     let ownCount = 0
     for (const { data } of own) {
       bytes += data.length
-      if (ownCount > 0 && bytes > this.#bounds.togetherBytesMax) break
+      if (ownCount > 0 && bytes > this.#bounds.batchBytesMax) break
       ownCount++
     }
     return { ownCount }
   }
 
-  /** They were appended, the last at `lastIndex`. */
-  began(nowMs: number, lastIndex: Index): void {
+  /** Records that a batch ending at `lastIndex` was appended. */
+  markAppended(nowMs: number, lastIndex: Index): void {
     this.#beganMs = nowMs
     this.#lastIndex = lastIndex
   }
 
-  /** What followers asked for in an earlier term is lost with it: they ask again. */
-  #begin(term: Term): void {
+  /** Drops proposals that were forwarded in an earlier term. Their origins propose them again. */
+  #resetForTerm(term: Term): void {
     this.#term = term
     this.#held = this.#held.filter((message) => message.term === term)
     this.#heldBytes = this.#held.reduce((bytes, { proposals }) => bytes + bytesOf(proposals), 0)
     this.#lastIndex = undefined
-    this.#restsUntilMs = 0
+    this.#pausedUntilMs = 0
   }
 }
 

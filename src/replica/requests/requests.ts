@@ -1,8 +1,6 @@
 /**
- * What clients of this member ask for, on its way in.
- *
- * Owns: refusing when there is no room or this member stops, numbering, deadlines. Leaves to others: waiting (`waiters.ts`), when
- * what waits is proposed (`replica.ts`).
+ * Admits the requests of this member's clients. It rejects them when the member is full, overloaded or stopping, and otherwise gives them a
+ * sequence number and a deadline.
  */
 
 import assert from 'node:assert'
@@ -12,22 +10,22 @@ import type { Command } from '../../store/commands/command.ts'
 import { encodeCommand } from '../../store/commands/command-codec.ts'
 import { COMMANDS, growsStore } from '../../store/commands/command-table.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
-import type { ChangeProposer, MemberAnswer, MemberChanges } from '../membership/member-changes.ts'
+import type { ChangeProposer, MemberChangeQueue, MemberChangeResult } from '../membership/member-changes.ts'
 import { encodeMemberChange, type MemberRequest } from '../membership/member-entry.ts'
-import type { Clock, Condition } from '../ports.ts'
-import { condition, overloaded, type Waiters, type WriteAnswer } from './waiters.ts'
+import type { Clock, RequestFailure } from '../ports.ts'
+import { overloaded, type ReplicaWriteResult, type RequestWaiters, requestFailure } from './waiters.ts'
 
 export interface RequestsParts {
   readonly id: MemberId
   readonly store: Pick<StateMachine, 'members' | 'tree' | 'level'>
   readonly clock: Clock
-  readonly waiters: Waiters
-  readonly changes: MemberChanges
-  /** How long each may wait, milliseconds. */
+  readonly waiters: RequestWaiters
+  readonly changes: MemberChangeQueue
+  /** The timeout of each request. */
   readonly waitMsMax: number
-  /** First number of this process; far from those of earlier ones. */
+  /** The first sequence number of this process, far from those of earlier processes. */
   readonly firstSeq: number
-  /** Whether members have room for a larger store. Missing: always. */
+  /** Whether the members have capacity for a larger store. Defaults to true. */
   readonly hasSpace?: () => boolean
 }
 
@@ -41,7 +39,7 @@ export class Requests {
     this.#nextSeq = parts.firstSeq
   }
 
-  /** Number of the latest request, of a client or of this member's own. */
+  /** The sequence number of the latest request, from a client or from this member itself. */
   get lastSeq(): number {
     return this.#nextSeq - 1
   }
@@ -50,17 +48,20 @@ export class Requests {
     return this.#stopped
   }
 
-  /** A write. Returns whether it waits; otherwise `done` was called. @param hasRoom Room was set aside for it in a full store. */
-  write(command: Command, done: (answer: WriteAnswer) => void, hasRoom = false): boolean {
+  /**
+   * Queues a write and returns true, or calls `done` with a failure. @param isSpaceReserved The write is accepted even if the store is
+   * full.
+   */
+  write(command: Command, done: (result: ReplicaWriteResult) => void, isSpaceReserved = false): boolean {
     const { clock, waiters, waitMsMax, hasSpace, store } = this.#parts
-    if (!hasRoom && hasSpace?.() === false && growsStore(command, store.tree)) {
-      done(condition('MUSTER_NO_SPACE'))
+    if (!isSpaceReserved && hasSpace?.() === false && growsStore(command, store.tree)) {
+      done(requestFailure('MUSTER_NO_SPACE'))
       return false
     }
     const proposal = this.proposal(command)
-    const refusal = this.#refusal(proposal.data.length)
-    if (refusal !== undefined) {
-      done(refusal)
+    const failure = this.#checkAdmission(proposal.data.length)
+    if (failure !== undefined) {
+      done(failure)
       return false
     }
     const startedMs = clock.monotonicMs()
@@ -69,53 +70,53 @@ export class Requests {
   }
 
   /** A linearizable read; see `write`. */
-  read(done: (refused: Condition | undefined) => void, waitMsMax = this.#parts.waitMsMax): boolean {
-    const refusal = this.#refusal(0)
-    if (refusal === undefined) this.#parts.waiters.addRead(done, this.#parts.clock.monotonicMs() + waitMsMax)
-    else done(refusal)
-    return refusal === undefined
+  read(done: (failure: RequestFailure | undefined) => void, waitMsMax = this.#parts.waitMsMax): boolean {
+    const failure = this.#checkAdmission(0)
+    if (failure === undefined) this.#parts.waiters.addRead(done, this.#parts.clock.monotonicMs() + waitMsMax)
+    else done(failure)
+    return failure === undefined
   }
 
   /** A change of the membership; see `write`. */
-  change(request: MemberRequest, done: (answer: MemberAnswer) => void): boolean {
+  change(request: MemberRequest, done: (result: MemberChangeResult) => void): boolean {
     const { clock, changes, waitMsMax } = this.#parts
-    if (this.#stopped) done(condition('MUSTER_STOPPED'))
+    if (this.#stopped) done(requestFailure('MUSTER_STOPPED'))
     else if (changes.add(request, done, clock.monotonicMs() + waitMsMax)) return true
-    else done(condition('MUSTER_OVERLOADED'))
+    else done(requestFailure('MUSTER_OVERLOADED'))
     return false
   }
 
-  /** The next proposal of this member: `command`, numbered. Its fence is left out until every member can read it. */
+  /** Encodes `command` as a proposal with the next sequence number. Its fence is omitted until every member can read it. */
   proposal(command: Command): Proposal {
     const { level } = this.#parts.store
     assert(level >= COMMANDS[command.kind].level, 'a command is proposed only when every member knows it')
-    return this.#number(EntryKind.command, encodeCommand(command, level))
+    return this.#makeProposal(EntryKind.command, encodeCommand(command, level))
   }
 
-  /** Makes changes of the membership, and proposals of them. */
+  /** Prepares membership changes, and turns them into proposals. */
   readonly changeProposer: ChangeProposer = {
     prepare: (request) => {
       if (request.kind !== 'update') return request
-      // 0 where this member has not heard of the other yet: then the change is overtaken, and prepared anew when it has.
+      // 0 if this member does not know that id yet. The change is then rejected as `overtaken`, and prepared again.
       return { ...request, seenIndex: this.#parts.store.members.modifiedIndexOf(request.id) }
     },
-    number: (change) => this.#number(EntryKind.membership, encodeMemberChange(change)),
+    toProposal: (change) => this.#makeProposal(EntryKind.membership, encodeMemberChange(change)),
   }
 
-  /** Everybody who waits is told that this member stops; nobody may wait any more. */
+  /** Fails all waiting requests with `MUSTER_STOPPED`, and rejects new ones. */
   stop(): void {
     this.#stopped = true
-    this.#parts.waiters.endAll('MUSTER_STOPPED')
-    this.#parts.changes.endAll('MUSTER_STOPPED')
+    this.#parts.waiters.failAll('MUSTER_STOPPED')
+    this.#parts.changes.failAll('MUSTER_STOPPED')
   }
 
-  #refusal(bytes: number): Condition | undefined {
-    if (this.#stopped) return condition('MUSTER_STOPPED')
+  #checkAdmission(bytes: number): RequestFailure | undefined {
+    if (this.#stopped) return requestFailure('MUSTER_STOPPED')
     const limit = this.#parts.waiters.limitReached(bytes)
     return limit === undefined ? undefined : overloaded(limit)
   }
 
-  #number(kind: EntryKind, data: Uint8Array): Proposal {
+  #makeProposal(kind: EntryKind, data: Uint8Array): Proposal {
     return { kind, origin: this.#parts.id, seq: this.#nextSeq++, data, checksum: crc32(data) }
   }
 }

@@ -1,30 +1,28 @@
 /**
- * Who is waiting for which request, until when.
+ * Tracks the pending writes and quorum reads of this member's clients, with their deadlines and their retries after a leader change.
  *
- * Owns: the pending writes of this member's clients and the pending quorum reads; their deadlines; what becomes of them
- * when leaders change. Calls nobody back by itself: answers are collected and handed out by `flush`, so that a client's
- * code never runs in the middle of a turn.
+ * Results are queued and delivered only by `flush`, so that client code never runs in the middle of an iteration.
  */
 import type { Propose } from '../../raft/message.ts'
 import type { Index, Proposal, Term } from '../../raft/types.ts'
 import type { Outcome } from '../../store/commands/outcome.ts'
-import type { Condition, ConditionCode } from '../ports.ts'
+import type { RequestFailure, RequestFailureCode } from '../ports.ts'
 import { WriteQueue } from './write-queue.ts'
 
-/** What a write ends in. */
-export type WriteAnswer = Outcome | Condition
+/** The result of a write. */
+export type ReplicaWriteResult = Outcome | RequestFailure
 
 /** One write of a client of this member. */
 export interface WriteWaiter {
   readonly proposal: Proposal
-  readonly done: (answer: WriteAnswer) => void
+  readonly done: (result: ReplicaWriteResult) => void
   readonly startedMs: number
   readonly deadlineMs: number
   /** Term in which it was handed to the core; 0 while it waits for a leader here. */
   proposedTerm: Term
 }
 
-type ReadDone = (condition: Condition | undefined) => void
+type ReadDone = (failure: RequestFailure | undefined) => void
 
 interface ReadWaiter {
   readonly done: ReadDone
@@ -33,39 +31,38 @@ interface ReadWaiter {
 
 interface ReadBatch {
   readonly reads: readonly ReadWaiter[]
-  /** Known once leadership was proved; the reads are answered when this is applied. */
+  /** Set once leadership is confirmed. The reads complete when this index is applied. */
   index: Index | undefined
 }
 
-/** Builds a condition as a value. */
-export function condition(code: ConditionCode): Condition {
+export function requestFailure(code: RequestFailureCode): RequestFailure {
   return { ok: false, condition: code }
 }
 
-/** A queue is full. @param limit its name for the client. */
-export function overloaded(limit: string): Condition {
+/** The failure for a full queue. @param limit The name of the limit, as the client sees it. */
+export function overloaded(limit: string): RequestFailure {
   return { ok: false, condition: 'MUSTER_OVERLOADED', limit }
 }
 
-export class Waiters {
-  /** In order of arrival, and so of deadline: all wait equally long. */
+export class RequestWaiters {
+  /** In order of arrival, and so of deadline, because all writes have the same timeout. */
   readonly #writes = new WriteQueue<WriteWaiter>()
   /** Writes not handed to the core yet, in order of arrival. */
   #unproposed: WriteWaiter[] = []
-  /** Reads not asked for yet. */
-  #unasked: ReadWaiter[] = []
-  /** Reads whose question was dropped; asked for again at the next tick. */
-  #dropped: ReadWaiter[] = []
-  readonly #asked = new Map<number, ReadBatch>()
+  /** Reads that have not been submitted to the core yet. */
+  #unsubmittedReads: ReadWaiter[] = []
+  /** Reads that the core dropped. They are submitted again at the next tick. */
+  #droppedReads: ReadWaiter[] = []
+  readonly #submittedReads = new Map<number, ReadBatch>()
   /** Some writes were handed to the core and never sent: they join the unproposed ones at the next tick. */
   #hasUnsent = false
   #nextContext = 1
   #readCount = 0
   readonly #requestsMax: number
   readonly #bytesMax: number
-  /** Of the commands of all writes that wait. */
+  /** Total size of the commands of all waiting writes. */
   #bytes = 0
-  #answers: (() => void)[] = []
+  #callbacks: (() => void)[] = []
 
   /**
    * @param requestsMax writes and reads that may wait at once; more are refused as overload.
@@ -76,7 +73,7 @@ export class Waiters {
     this.#bytesMax = bytesMax
   }
 
-  /** The limit that keeps one more request, with a command of so many bytes, from waiting. A single one always may. */
+  /** Returns the limit that another request with a command of `bytes` would exceed. A single write may always exceed the byte limit. */
   limitReached(bytes: number): 'inFlightMax' | 'waitingBytesMax' | undefined {
     if (this.size >= this.#requestsMax) return 'inFlightMax'
     return this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax ? undefined : 'waitingBytesMax'
@@ -93,7 +90,7 @@ export class Waiters {
   }
 
   addRead(done: ReadDone, deadlineMs: number): void {
-    this.#unasked.push({ done, deadlineMs })
+    this.#unsubmittedReads.push({ done, deadlineMs })
     this.#readCount++
   }
 
@@ -102,46 +99,45 @@ export class Waiters {
     return this.#unproposed
   }
 
-  /** They were handed to a leader of `term`: all that were unproposed, or some of them. */
+  /** Marks unproposed writes, by default all of them, as sent to the leader of `term`. */
   markProposed(term: Term, waiters = this.#unproposed as readonly WriteWaiter[]): void {
     for (const waiter of waiters) waiter.proposedTerm = term
-    this.#leaveUnproposed(waiters)
+    this.#removeFromUnproposed(waiters)
   }
 
-  /** None of them was taken: each is answered with `refusal`. */
-  refuseUnproposed(refusal: Condition, waiters = this.#unproposed as readonly WriteWaiter[]): void {
-    for (const waiter of waiters) this.settle(waiter, refusal)
-    this.#leaveUnproposed(waiters)
+  /** Fails unproposed writes, by default all of them, that the core did not accept. */
+  failUnproposed(failure: RequestFailure, waiters = this.#unproposed as readonly WriteWaiter[]): void {
+    for (const waiter of waiters) this.settle(waiter, failure)
+    this.#removeFromUnproposed(waiters)
   }
 
-  /** Whether reads wait that were not asked for yet. */
-  hasUnasked(): boolean {
-    return this.#unasked.length > 0
+  hasUnsubmittedReads(): boolean {
+    return this.#unsubmittedReads.length > 0
   }
 
-  /** Makes one batch of the reads that wait and returns the number to ask the core with. */
-  askReads(): number {
+  /** Groups the unsubmitted reads into one batch. Returns the context to pass to the core. */
+  batchReads(): number {
     const context = this.#nextContext++
-    this.#asked.set(context, { reads: this.#unasked, index: undefined })
-    this.#unasked = []
+    this.#submittedReads.set(context, { reads: this.#unsubmittedReads, index: undefined })
+    this.#unsubmittedReads = []
     return context
   }
 
-  /** Leadership was proved for this batch: it may be answered from `index` on. */
+  /** Leadership was confirmed for this batch, so it completes once `index` is applied. */
   readReady(context: number, index: Index): void {
-    const batch = this.#asked.get(context)
+    const batch = this.#submittedReads.get(context)
     if (batch !== undefined) batch.index = index
   }
 
   /**
-   * The core dropped the question. The reads are asked for again, though not before the next tick: while the core has no
-   * room or no leader, asking at once would make one turn follow the other for nothing.
+   * The core dropped this batch. Its reads are submitted again at the next tick, because retrying immediately would spin while the core is
+   * full or has no leader.
    */
   readDropped(context: number): void {
-    const batch = this.#asked.get(context)
+    const batch = this.#submittedReads.get(context)
     if (batch === undefined) return
-    this.#asked.delete(context)
-    this.#dropped.push(...batch.reads)
+    this.#submittedReads.delete(context)
+    this.#droppedReads.push(...batch.reads)
   }
 
   /** The write with this number, if a client of this member waits for it. */
@@ -149,27 +145,27 @@ export class Waiters {
     return this.#writes.get(seq)
   }
 
-  /** The entry of this write was applied, or the write ends without that. */
-  settle(waiter: WriteWaiter, answer: WriteAnswer): void {
+  /** Completes a write, with the outcome of its entry or with a failure. */
+  settle(waiter: WriteWaiter, result: ReplicaWriteResult): void {
     this.#forget(waiter)
-    this.#answers.push(() => waiter.done(answer))
+    this.#callbacks.push(() => waiter.done(result))
   }
 
-  /** Everything up to `appliedIndex` is in the tree: reads that waited for it are answered. */
+  /** Completes the reads that waited for an index up to `appliedIndex`. */
   applied(appliedIndex: Index): void {
-    for (const [context, batch] of this.#asked) {
+    for (const [context, batch] of this.#submittedReads) {
       if (batch.index === undefined || batch.index > appliedIndex) continue
-      this.#asked.delete(context)
+      this.#submittedReads.delete(context)
       this.#readCount -= batch.reads.length
-      for (const read of batch.reads) this.#answers.push(() => read.done(undefined))
+      for (const read of batch.reads) this.#callbacks.push(() => read.done(undefined))
     }
   }
 
   /**
-   * The first entry of `term` is being applied. What was proposed in an earlier term and was not applied before it never
-   * will be, since every entry of an earlier term stands before it in the log: it may be proposed again.
+   * Called before the first entry of `term` is applied. All entries of earlier terms precede it, so an earlier proposal that is not applied
+   * yet never will be. Such writes are queued to be proposed again.
    */
-  termBegins(term: Term): void {
+  onNewTerm(term: Term): void {
     let isAnyLost = false
     for (const waiter of this.#writes.values()) {
       if (waiter.proposedTerm === 0 || waiter.proposedTerm >= term) continue
@@ -180,10 +176,10 @@ export class Waiters {
   }
 
   /**
-   * These were never handed to a socket, so no leader has them: they may be proposed again. Not before the next tick: while there is
-   * no stream to the leader, one turn would follow the other for nothing.
+   * Requeues proposals that were never written to a socket, and so reached no leader. They wait for the next tick, because retrying
+   * immediately would spin while there is no stream to the leader.
    */
-  unsent(messages: readonly Propose[]): void {
+  requeueUnsent(messages: readonly Propose[]): void {
     for (const { proposals, term } of messages) {
       for (const { seq } of proposals) {
         const waiter = this.#writes.get(seq)
@@ -194,77 +190,77 @@ export class Waiters {
     }
   }
 
-  /** A snapshot jumped over entries up to `term`: the fate of what was proposed until then is not known any more. */
-  jumped(term: Term): void {
+  /** Fails the writes that were proposed up to `term`, because it is unknown whether the snapshot includes them. */
+  onSnapshotInstalled(term: Term): void {
     for (const waiter of this.#writes.values()) {
       if (waiter.proposedTerm !== 0 && waiter.proposedTerm <= term) this.#fail(waiter, 'MUSTER_TIMEOUT_LEADER_LOST')
     }
   }
 
   /**
-   * Once a tick: ends what waited too long, and lets dropped reads be asked for again.
+   * Called every tick. Fails requests that have timed out, and requeues dropped reads.
    *
-   * @param explain says what a write that was handed to a leader and never heard of again has met.
+   * @param timeoutCode Chooses the failure code of a write that was sent to a leader.
    */
-  expire(nowMs: number, explain: (waiter: WriteWaiter) => ConditionCode): void {
+  expire(nowMs: number, timeoutCode: (waiter: WriteWaiter) => RequestFailureCode): void {
     let isAnyUnproposed = false
     for (const waiter of this.#writes.values()) {
       if (waiter.deadlineMs > nowMs) break
       isAnyUnproposed ||= waiter.proposedTerm === 0
-      this.#fail(waiter, waiter.proposedTerm === 0 ? 'MUSTER_NO_LEADER' : explain(waiter))
+      this.#fail(waiter, waiter.proposedTerm === 0 ? 'MUSTER_NO_LEADER' : timeoutCode(waiter))
     }
-    // Whoever was told that nothing was applied is never proposed again.
+    // A write whose client was told that nothing was applied must never be proposed afterwards.
     if (isAnyUnproposed || this.#hasUnsent) this.#collectUnproposed()
     if (this.#readCount === 0) return
-    this.#unasked = this.#expireReads(this.#dropped.concat(this.#unasked), nowMs)
-    this.#dropped = []
-    for (const [context, batch] of this.#asked) {
+    this.#unsubmittedReads = this.#expireReads(this.#droppedReads.concat(this.#unsubmittedReads), nowMs)
+    this.#droppedReads = []
+    for (const [context, batch] of this.#submittedReads) {
       const reads = this.#expireReads(batch.reads, nowMs)
-      if (reads.length === 0) this.#asked.delete(context)
-      else this.#asked.set(context, { reads, index: batch.index })
+      if (reads.length === 0) this.#submittedReads.delete(context)
+      else this.#submittedReads.set(context, { reads, index: batch.index })
     }
   }
 
-  /** Ends everything that waits with `code`. */
-  endAll(code: ConditionCode): void {
+  /** Fails all waiting requests with `code`. */
+  failAll(code: RequestFailureCode): void {
     for (const waiter of this.#writes.values()) this.#fail(waiter, code)
     this.#unproposed = []
-    this.#expireReads(this.#unasked, Number.POSITIVE_INFINITY, code)
-    this.#expireReads(this.#dropped, Number.POSITIVE_INFINITY, code)
-    this.#unasked = []
-    this.#dropped = []
-    for (const batch of this.#asked.values()) this.#expireReads(batch.reads, Number.POSITIVE_INFINITY, code)
-    this.#asked.clear()
+    this.#expireReads(this.#unsubmittedReads, Number.POSITIVE_INFINITY, code)
+    this.#expireReads(this.#droppedReads, Number.POSITIVE_INFINITY, code)
+    this.#unsubmittedReads = []
+    this.#droppedReads = []
+    for (const batch of this.#submittedReads.values()) this.#expireReads(batch.reads, Number.POSITIVE_INFINITY, code)
+    this.#submittedReads.clear()
   }
 
-  /** Calls back everyone whose answer is decided. */
+  /** Runs the callbacks of all completed requests. */
   flush(): void {
-    const answers = this.#answers
-    if (answers.length === 0) return
-    this.#answers = []
-    for (const answer of answers) answer()
+    const callbacks = this.#callbacks
+    if (callbacks.length === 0) return
+    this.#callbacks = []
+    for (const callback of callbacks) callback()
   }
 
-  #leaveUnproposed(waiters: readonly WriteWaiter[]): void {
+  #removeFromUnproposed(waiters: readonly WriteWaiter[]): void {
     this.#unproposed =
       waiters.length === this.#unproposed.length ? [] : this.#unproposed.filter((waiter) => !waiters.includes(waiter))
   }
 
-  /** In the order of arrival, which is that of deadlines. */
+  /** Rebuilds the list of unproposed writes, in order of arrival. */
   #collectUnproposed(): void {
     this.#hasUnsent = false
     this.#unproposed = [...this.#writes.values()].filter((waiter) => waiter.proposedTerm === 0)
   }
 
-  #fail(waiter: WriteWaiter, code: ConditionCode): void {
-    this.settle(waiter, condition(code))
+  #fail(waiter: WriteWaiter, code: RequestFailureCode): void {
+    this.settle(waiter, requestFailure(code))
   }
 
   #forget(waiter: WriteWaiter): void {
     if (this.#writes.delete(waiter.proposal.seq)) this.#bytes -= waiter.proposal.data.length
   }
 
-  #expireReads(reads: readonly ReadWaiter[], nowMs: number, code: ConditionCode = 'MUSTER_TIMEOUT'): ReadWaiter[] {
+  #expireReads(reads: readonly ReadWaiter[], nowMs: number, code: RequestFailureCode = 'MUSTER_TIMEOUT'): ReadWaiter[] {
     const kept: ReadWaiter[] = []
     for (const read of reads) {
       if (read.deadlineMs > nowMs) {
@@ -272,7 +268,7 @@ export class Waiters {
         continue
       }
       this.#readCount--
-      this.#answers.push(() => read.done(condition(code)))
+      this.#callbacks.push(() => read.done(requestFailure(code)))
     }
     return kept
   }

@@ -1,10 +1,8 @@
 /**
- * The writes that wait, in the order of their numbers.
+ * The waiting writes, ordered by sequence number, in arrays that are compacted from time to time.
  *
- * Owns: finding one by its number, and closing the gaps of those that left. Leaves to `waiters.ts` why they come and go.
- *
- * This is no Map, because a Map whose keys come and go builds new tables all the time. In V8 each old table points to the next and keeps its
- * entries. So every request that was ever in it stays in memory until a full garbage collection.
+ * This is not a Map, because a Map with high turnover rehashes constantly. In V8 each old table points to the next and keeps its entries,
+ * so every request that was ever in it would stay in memory until a full garbage collection.
  */
 import assert from 'node:assert'
 
@@ -12,9 +10,9 @@ import assert from 'node:assert'
 const GAPS_MIN = 64
 
 export class WriteQueue<Write> {
-  /** Ascending. The number of a write that left stays until the gaps are closed. */
+  /** Ascending. The number of a deleted write stays until the gaps are closed. */
   #seqs: number[] = []
-  /** At the places of their numbers; undefined where one left. */
+  /** Parallel to `#seqs`. A deleted write leaves undefined. */
   #writes: (Write | undefined)[] = []
   #size = 0
 
@@ -22,7 +20,7 @@ export class WriteQueue<Write> {
     return this.#size
   }
 
-  /** Writes and gaps together. */
+  /** The number of slots, including gaps. */
   get places(): number {
     return this.#seqs.length
   }
@@ -36,13 +34,13 @@ export class WriteQueue<Write> {
   }
 
   get(seq: number): Write | undefined {
-    const at = this.#placeOf(seq)
+    const at = this.#slotOf(seq)
     return this.#seqs[at] === seq ? this.#writes[at] : undefined
   }
 
   /** @returns whether it was there. */
   delete(seq: number): boolean {
-    const at = this.#placeOf(seq)
+    const at = this.#slotOf(seq)
     if (this.#seqs[at] !== seq || this.#writes[at] === undefined) return false
     this.#writes[at] = undefined
     this.#size -= 1
@@ -54,8 +52,8 @@ export class WriteQueue<Write> {
     for (const write of this.#writes) if (write !== undefined) yield write
   }
 
-  /** The place of the last number that is at most `seq`, or 0. */
-  #placeOf(seq: number): number {
+  /** The slot of the last sequence number that is at most `seq`, or 0. */
+  #slotOf(seq: number): number {
     let low = 0
     let high = this.#seqs.length - 1
     while (low < high) {

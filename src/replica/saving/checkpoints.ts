@@ -1,8 +1,7 @@
 /**
- * When the state is saved, and who waits for it.
+ * Decides when a checkpoint is due, and tracks the callers that wait for one and how far the log may be trimmed.
  *
- * Owns: the count of what no checkpoint holds, and up to where the log may go. Leaves to others: what a cut is (store/saving/state-capture.ts), writing it
- * (`driver.ts`).
+ * `store/saving/state-capture.ts` defines the data of a checkpoint, and `driver.ts` writes them.
  */
 import type { Entry, Index, Membership } from '../../raft/types.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
@@ -11,63 +10,66 @@ import type { Checkpoint } from '../disk.ts'
 export interface CheckpointBounds {
   /** Applied entries after which a checkpoint is due. Too low: a key that changes often is written often. Too high: a longer replay. */
   readonly entries: number
-  /** The same in bytes: of their commands, or of the nodes that they changed. */
+  /** Bytes after which a checkpoint is due, counting either the applied commands or the nodes that they changed. */
   readonly bytes: number
 }
 
-/** With so many times those bounds the next cut is taken while the last is still being written. Turns then wait for that one. */
-const OVERDUE = 4
+/**
+ * At this multiple of the bounds, the next checkpoint is captured while the last is still being written. The replica then waits for that
+ * write.
+ */
+const OVERDUE_FACTOR = 4
 
 /**
- * What the disk has room for. `keysOnly`: the checkpoint discards all past events. `none`: it is deferred, and the log keeps the changes.
- * The caller has to bound those by refusing writes.
+ * How much of a checkpoint fits on the disk. With `keysOnly` the checkpoint discards all past events. With `none` it is deferred, and the
+ * log keeps the changes, which the caller has to bound by rejecting writes.
  */
-export type CheckpointRoom = 'enough' | 'keysOnly' | 'none'
+export type CheckpointCapacity = 'enough' | 'keysOnly' | 'none'
 
 const NO_HISTORY: Checkpoint['retentionBounds'] = { eventsMax: 0, bytesMax: 0 }
 
 export interface PendingCheckpoint extends Checkpoint {
-  /** @param isSaved what `Disk.checkpoint` has answered. */
-  ended(isSaved: boolean): void
+  /** @param isSaved The result of `Disk.checkpoint`. */
+  onFinished(isSaved: boolean): void
 }
 
 export class Checkpoints {
   readonly #bounds: CheckpointBounds
-  readonly #room: () => CheckpointRoom
+  readonly #capacity: () => CheckpointCapacity
   #entries = 0
   #bytes = 0
-  #underWay = 0
+  #inProgress = 0
   #waiting: (() => void)[] = []
-  #needsWhole = false
-  /** A checkpoint was wanted while the disk had no room for it. */
+  #needsFull = false
+  /** A checkpoint was due while the disk had no space for it. */
   #isDeferred = false
   #savedIndex: Index
-  #wholeIndex: Index = 0
+  #fullIndex: Index = 0
 
   /**
-   * @param logStartIndex The checkpoint that a start has read may never have been synced, so only the next one lets more of the log go.
-   * @param room Called just before each cut.
+   * @param logStartIndex The checkpoint read at startup may never have been synced, so the log is trimmed further only after the next one.
+   * @param capacity Called just before each checkpoint is captured.
    */
-  constructor(bounds: CheckpointBounds, logStartIndex: Index, room = (): CheckpointRoom => 'enough') {
-    this.#room = room
+  constructor(bounds: CheckpointBounds, logStartIndex: Index, capacity = (): CheckpointCapacity => 'enough') {
+    this.#capacity = capacity
     this.#bounds = bounds
     this.#savedIndex = logStartIndex
   }
 
-  /** Up to here the disk has the state, and needs no log. */
+  /** The last entry that a saved checkpoint covers. The log up to it is not needed for recovery. */
   get savedIndex(): Index {
     return this.#savedIndex
   }
 
-  /** Of the last checkpoint that was written anew after damage; 0 if there was none. */
-  get wholeIndex(): Index {
-    return this.#wholeIndex
+  /** The index of the last full checkpoint, which is written after damage; 0 if there was none. */
+  get fullIndex(): Index {
+    return this.#fullIndex
   }
 
-  /** Calls `done` when a checkpoint holds everything that is applied by now, or is deferred. A member has to stop on a full disk too. */
-  request(done: () => void, isWhole: boolean): void {
+  /** Calls `done` when a checkpoint holds everything applied so far, or is deferred, since a member must be able to stop on a full disk. */
+  request(done: () => void, isFull: boolean): void {
     this.#waiting.push(done)
-    this.#needsWhole ||= isWhole
+    this.#needsFull ||= isFull
   }
 
   count(applied: readonly Entry[]): void {
@@ -75,43 +77,48 @@ export class Checkpoints {
     for (const entry of applied) this.#bytes += entry.data.length
   }
 
-  /** A snapshot has taken the place of the state. It is saved already. */
-  replaced(index: Index): void {
+  /** Resets the counts after a snapshot, which is already saved, has replaced the state. */
+  onSnapshotInstalled(index: Index): void {
     this.#savedIndex = index
     this.#entries = 0
     this.#bytes = 0
   }
 
-  /** Once a turn: cuts the state if that is due. */
+  /** Called once per iteration. Captures a checkpoint if one is due. */
   take(store: StateMachine, membership: Membership): PendingCheckpoint | undefined {
     const load = this.#load(store.unsavedBytes)
-    const isWanted = load >= 1 || this.#needsWhole || this.#isDeferred || this.#waiting.length > 0
-    if (!isWanted || (!this.isOverdue(store) && (this.#underWay > 0 || store.sweeping))) return undefined
+    const isWanted = load >= 1 || this.#needsFull || this.#isDeferred || this.#waiting.length > 0
+    if (!isWanted || (!this.isOverdue(store) && (this.#inProgress > 0 || store.sweeping))) return undefined
     const waiting = this.#waiting
     this.#waiting = []
-    // A whole checkpoint goes into a new generation, which checks for room as it is written.
-    const room = load === 0 || this.#needsWhole ? 'enough' : this.#room()
-    this.#isDeferred = room === 'none'
-    if (this.#isDeferred || (load === 0 && !this.#needsWhole)) {
+    // A full checkpoint goes into a new generation, which checks for free space as it is written.
+    const capacity = load === 0 || this.#needsFull ? 'enough' : this.#capacity()
+    this.#isDeferred = capacity === 'none'
+    if (this.#isDeferred || (load === 0 && !this.#needsFull)) {
       for (const done of waiting) done()
       return undefined
     }
-    if (room === 'keysOnly') store.history.clear(store.storeIndex)
-    const cut = store.captureCheckpoint(this.#needsWhole)
-    const keptBounds = room === 'keysOnly' ? NO_HISTORY : cut.retentionBounds
-    this.#needsWhole = false
+    if (capacity === 'keysOnly') store.history.clear(store.storeIndex)
+    const data = store.captureCheckpoint(this.#needsFull)
+    const keptBounds = capacity === 'keysOnly' ? NO_HISTORY : data.retentionBounds
+    this.#needsFull = false
     this.#entries = 0
     this.#bytes = 0
-    this.#underWay += 1
-    return { ...cut, retentionBounds: keptBounds, membership, ended: (isSaved) => this.#ended(cut, isSaved, waiting) }
+    this.#inProgress += 1
+    return {
+      ...data,
+      retentionBounds: keptBounds,
+      membership,
+      onFinished: (isSaved) => this.#onFinished(data, isSaved, waiting),
+    }
   }
 
   /**
-   * Whether nothing more may be applied before the next turn. Removed nodes do not count: they take no more memory than they did in the tree.
-   * Otherwise one short delete would hold up every member until its last checkpoint is written.
+   * Whether applying must pause until the next iteration. Removed nodes do not count, since they take no more memory than they did in the
+   * tree. Otherwise one small delete command could stall every member until its last checkpoint is written.
    */
   isOverdue(store: StateMachine): boolean {
-    return this.#load(store.unsavedBytes - store.tree.removedBytes) >= OVERDUE
+    return this.#load(store.unsavedBytes - store.tree.removedBytes) >= OVERDUE_FACTOR
   }
 
   #load(nodeBytes: number): number {
@@ -119,20 +126,20 @@ export class Checkpoints {
     return Math.max(this.#entries / entries, Math.max(this.#bytes, nodeBytes) / bytes)
   }
 
-  #ended(
-    { marks, isFull: isWhole, saved }: Omit<Checkpoint, 'membership'>,
+  #onFinished(
+    { marks, isFull, saved }: Omit<Checkpoint, 'membership'>,
     isSaved: boolean,
     waiting: (() => void)[],
   ): void {
-    this.#underWay -= 1
+    this.#inProgress -= 1
     saved()
     if (!isSaved) {
-      this.#needsWhole = true
+      this.#needsFull = true
       this.#waiting.push(...waiting)
       return
     }
     this.#savedIndex = Math.max(this.#savedIndex, marks.appliedIndex)
-    if (isWhole) this.#wholeIndex = marks.appliedIndex
+    if (isFull) this.#fullIndex = marks.appliedIndex
     for (const done of waiting) done()
   }
 }

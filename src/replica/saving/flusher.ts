@@ -1,36 +1,36 @@
 /**
- * Who waits for the log to be synced.
+ * Tracks the callers of `requestFlush`, which wait for the log to be synced.
  *
- * Owns: the callers of `requestFlush`. A turn without entries or a vote is not synced by itself, so the commit index and the roster would
- * wait for one that is.
+ * An iteration without entries or a vote is not normally synced. Without a flush, the commit index and the binding table would wait for one
+ * that is.
  */
 
 export class Flusher {
   #waiting: (() => void)[] = []
-  /** Who waits for the open turn. */
-  #underWay: (() => void)[] = []
+  /** The callbacks that wait for the open iteration. */
+  #inProgress: (() => void)[] = []
 
-  /** Calls `done` when the next turn is on disk. */
+  /** Calls `done` when the next iteration is on disk. */
   request(done: () => void): void {
     this.#waiting.push(done)
   }
 
-  /** Whether somebody waits for the disk to have the open turn. */
-  get isUnderWay(): boolean {
-    return this.#underWay.length > 0
+  /** Whether a caller waits for the open iteration to be synced. */
+  get isInProgress(): boolean {
+    return this.#inProgress.length > 0
   }
 
-  /** A turn begins. */
+  /** Called when an iteration begins. */
   begin(): void {
     if (this.#waiting.length === 0) return
-    this.#underWay = this.#waiting
+    this.#inProgress = this.#waiting
     this.#waiting = []
   }
 
-  /** The open turn is on disk. */
+  /** Called when the open iteration is on disk. */
   written(): void {
-    const flushed = this.#underWay
-    this.#underWay = []
+    const flushed = this.#inProgress
+    this.#inProgress = []
     for (const done of flushed) done()
   }
 }

@@ -1,27 +1,29 @@
 /**
- * How many store indexes each applied entry has taken. A write that was refused took none.
+ * Records, run-length encoded, how far each applied entry advanced the store index. A rejected write does not advance it.
  *
- * Owns: the short form in which the log's next record notes that. Only a salvage reads it (`disk/salvage/replay.ts`): once an entry is lost,
- * replaying the later ones no longer gives their indexes, or tells whether their conditions held.
+ * The list goes into the next log record, and only a salvage reads it (`disk/salvage/replay.ts`). Once an entry is lost, replaying the
+ * later ones no longer reproduces their store indexes, or whether their conditions held.
  */
 import type { Index } from '../../raft/types.ts'
 
-/** The index of the first entry, and the store index before it. Then pairs: so many entries in a row, and what each of them took. */
+/**
+ * The log index of the first entry and the store index before it, followed by pairs: a count of consecutive entries, and the step of each.
+ */
 export type StepList = readonly number[]
 
 /** The store index before an entry, and after it. */
-export interface Step {
+export interface IndexStep {
   readonly from: number
   readonly to: number
 }
 
-/** Its length is bounded by the checkpoints, each of which syncs the log. */
+/** The list stays short, because every checkpoint syncs the log and so takes it. */
 export class IndexSteps {
   #list: number[] | undefined
   #nextIndex: Index = 0
 
-  note(index: Index, from: number, to: number): void {
-    // After a snapshot the entries before it are void.
+  record(index: Index, from: number, to: number): void {
+    // A snapshot makes the entries before it irrelevant, so the list starts again.
     if (this.#list === undefined || index !== this.#nextIndex) this.#list = [index, from, 0, to - from]
     const list = this.#list
     const countAt = list.length - 2
@@ -30,7 +32,7 @@ export class IndexSteps {
     this.#nextIndex = index + 1
   }
 
-  /** What was noted since the last call. */
+  /** Returns the steps that were recorded since the last call. */
   take(): StepList | undefined {
     const list = this.#list
     this.#list = undefined
@@ -38,7 +40,7 @@ export class IndexSteps {
   }
 }
 
-export function* stepsIn(list: StepList): Generator<readonly [Index, Step], void, void> {
+export function* stepsIn(list: StepList): Generator<readonly [Index, IndexStep], void, void> {
   let [index = 0, from = 0] = list
   for (let at = 2; at < list.length; at += 2) {
     const [count = 0, taken = 0] = list.slice(at, at + 2)

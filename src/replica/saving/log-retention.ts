@@ -1,47 +1,45 @@
 /**
- * How much log to keep.
- *
- * Owns: the decision when the head of the log goes, by count and by bytes, and how long it waits for followers. What is kept is what
- * a slow follower may still be sent as entries instead of a snapshot.
+ * Decides when old log entries are trimmed, by count and by bytes. A slow follower can catch up from the retained entries without a
+ * snapshot.
  */
 import type { Entry, Index } from '../../raft/types.ts'
 
 export interface LogBounds {
   /** Applied entries to keep. Too low: a member that restarts needs a snapshot. Too high: memory, and longer restarts. */
   readonly entriesMax: number
-  /** Bytes of applied entries to keep; up to `HELD_FACTOR` times as many while a follower that is being heard still needs them. */
+  /** Bytes of applied entries to keep. Up to `FOLLOWER_RETENTION_FACTOR` times as many are kept while an active follower needs them. */
   readonly bytesMax: number
 }
 
 /**
- * How far the log may outgrow `bytesMax` for a follower. A follower that takes in a snapshot needs next whatever was written meanwhile:
- * if that were trimmed, it would need another snapshot, and the next one after that. Too low: one that joins or comes back under load never
- * gets to follow. Too high: a slow one costs its leader memory, and a longer restart.
+ * How far the log may outgrow `bytesMax` for a follower. After installing a snapshot, a follower needs the entries written meanwhile. If
+ * those were trimmed, it would need one snapshot after another. Too low: a member that joins or returns under load never catches up. Too
+ * high: a slow follower costs its leader memory, and a longer restart.
  */
-const HELD_FACTOR = 4
+const FOLLOWER_RETENTION_FACTOR = 4
 
-/** What an entry costs beside its data, in memory and on disk, roughly. */
+/** The approximate size of an entry without its data, in memory and on disk. */
 const ENTRY_OVERHEAD_BYTES = 100
 
 export class LogRetention {
   readonly #bounds: LogBounds
-  /** Applied entries since the log's start, in steps of at most `#step` entries. */
-  #steps: { lastIndex: Index; count: number; bytes: number }[] = []
-  readonly #step: number
+  /** The applied entries since the start of the log, in segments of at most `#segmentSize` entries. */
+  #segments: { lastIndex: Index; count: number; bytes: number }[] = []
+  readonly #segmentSize: number
   #count = 0
   #bytes = 0
 
   constructor(bounds: LogBounds) {
     this.#bounds = bounds
-    this.#step = Math.max(1, Math.floor(bounds.entriesMax / 16))
+    this.#segmentSize = Math.max(1, Math.floor(bounds.entriesMax / 16))
   }
 
   /** An entry was applied (or found applied at the start). */
   applied(entry: Entry): void {
     const bytes = entry.data.length + ENTRY_OVERHEAD_BYTES
-    const last = this.#steps.at(-1)
-    if (last === undefined || last.count >= this.#step || last.bytes >= this.#bounds.bytesMax / 16) {
-      this.#steps.push({ lastIndex: entry.index, count: 1, bytes })
+    const last = this.#segments.at(-1)
+    if (last === undefined || last.count >= this.#segmentSize || last.bytes >= this.#bounds.bytesMax / 16) {
+      this.#segments.push({ lastIndex: entry.index, count: 1, bytes })
     } else {
       last.lastIndex = entry.index
       last.count++
@@ -52,24 +50,23 @@ export class LogRetention {
   }
 
   /**
-   * Index up to which the log should now go, or undefined. Asking takes the entries off the books.
+   * Returns the index up to which the log should be trimmed now, or undefined. Those entries count as trimmed from then on.
    *
-   * @param heldIndex up to here the followers that are being heard have the log, or are being given it as a snapshot. Both bounds wait for
-   *   them, until the log is `HELD_FACTOR` times too large: then it is trimmed all the same, and who lacks its head starts over with a
-   *   snapshot of what is there by then.
-   * @param savedIndex up to here a checkpoint has the state. What follows is needed to replay it.
-   * @param isDiskShort The log may then not outgrow `bytesMax` for a follower: it would take the room that compactions need.
+   * @param followerIndex The lowest index that an active follower has, or is receiving as a snapshot. Later entries are kept until the log
+   * is `FOLLOWER_RETENTION_FACTOR` times too large. A follower that still needs them then gets a new snapshot.
+   * @param savedIndex The last entry that a checkpoint covers. Later entries are needed for replay.
+   * @param isDiskShort If true, the log may not outgrow `bytesMax` for a follower, because compactions need the space.
    */
-  trimTo(heldIndex: Index, savedIndex: Index, isDiskShort = false): Index | undefined {
-    const heldFactor = isDiskShort ? 1 : HELD_FACTOR
+  trimTo(followerIndex: Index, savedIndex: Index, isDiskShort = false): Index | undefined {
+    const factor = isDiskShort ? 1 : FOLLOWER_RETENTION_FACTOR
     let index: Index | undefined
-    while (this.#steps.length > 1) {
-      const oldest = this.#steps[0]
+    while (this.#segments.length > 1) {
+      const oldest = this.#segments[0]
       if (oldest === undefined || oldest.lastIndex > savedIndex) break
-      // Whole steps go, so at least entriesMax stay: what is promised to a slow follower is kept.
+      // Only whole segments are trimmed, so at least `entriesMax` entries remain for slow followers.
       const tooMany = this.#count - oldest.count >= this.#bounds.entriesMax
-      const tooLarge = this.#bytes > this.#bounds.bytesMax * (oldest.lastIndex <= heldIndex ? 1 : heldFactor)
-      if (!tooLarge && !(tooMany && oldest.lastIndex <= heldIndex)) break
+      const tooLarge = this.#bytes > this.#bounds.bytesMax * (oldest.lastIndex <= followerIndex ? 1 : factor)
+      if (!tooLarge && !(tooMany && oldest.lastIndex <= followerIndex)) break
       index = oldest.lastIndex
       this.dropTo(index)
     }
@@ -78,8 +75,12 @@ export class LogRetention {
 
   /** Entries up to `index` are gone. */
   dropTo(index: Index): void {
-    for (let oldest = this.#steps[0]; oldest !== undefined && oldest.lastIndex <= index; oldest = this.#steps[0]) {
-      this.#steps.shift()
+    for (
+      let oldest = this.#segments[0];
+      oldest !== undefined && oldest.lastIndex <= index;
+      oldest = this.#segments[0]
+    ) {
+      this.#segments.shift()
       this.#count -= oldest.count
       this.#bytes -= oldest.bytes
     }
@@ -87,7 +88,7 @@ export class LogRetention {
 
   /** A snapshot replaced the log. */
   reset(): void {
-    this.#steps = []
+    this.#segments = []
     this.#count = 0
     this.#bytes = 0
   }

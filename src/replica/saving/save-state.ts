@@ -1,29 +1,32 @@
 /**
- * A state that did not come from this disk's log becomes the one that counts: a new cluster, a backup, etcd's data, an older format.
+ * Activates a state that did not come from this member's log: a new cluster, a backup, etcd's data or an older format.
  *
- * Owns: the order. The state is staged first, and one write to the log switches to it. So a crash leaves the old state or the new one.
+ * The state is staged first, and one write to the log switches to it. So a crash leaves either the old state or the new one.
  */
-import type { Disk, FactChanges, MemberState, Staging } from '../disk.ts'
-import type { RosterData } from '../membership/roster.ts'
+import type { Disk, LogMetadataChanges, Staging, StoredMemberState } from '../disk.ts'
+import type { BindingTableData } from '../membership/binding-table.ts'
 
 /**
- * @param facts go with the switch.
- * @param staging has the rows that the store was rebuilt from. Without it all nodes are written.
+ * @param metadata Written atomically with the switch.
+ * @param staging Already holds the rows that the store was rebuilt from. Without it all nodes are written.
  */
 export async function saveState(
   disk: Disk,
-  { raft, store }: MemberState,
-  facts: FactChanges = {},
+  { raft, store }: StoredMemberState,
+  metadata: LogMetadataChanges = {},
   staging?: Staging,
 ): Promise<void> {
   const { identity, hardState, logStart, membership, entries } = raft
-  const cut = store.captureCheckpoint(staging === undefined)
-  const generation = await (staging ?? disk.stage(true)).finish({ ...cut, membership })
-  await disk.write({ facts: { identity, hardState, logStart, generation, ...facts }, entries, startsAnew: true }, true)
-  cut.saved()
+  const data = store.captureCheckpoint(staging === undefined)
+  const generation = await (staging ?? disk.stage(true)).finish({ ...data, membership })
+  await disk.write(
+    { metadata: { identity, hardState, logStart, generation, ...metadata }, entries, startsAnew: true },
+    true,
+  )
+  data.saved()
 }
 
-/** What gives a disk its seat. */
-export function seatFacts(roster: RosterData): FactChanges {
+/** The metadata change that records that a data directory is bound to its member id. */
+export function bindingMetadata(roster: BindingTableData): LogMetadataChanges {
   return { roster, application: null, isRestored: null }
 }

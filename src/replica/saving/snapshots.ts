@@ -1,8 +1,7 @@
 /**
- * Snapshots beside the turns: an image of the state to be sent, and one that is received.
+ * Opens the state for an outgoing snapshot, and stages an incoming one. Both run in the background of the replica loop.
  *
- * Owns: which state of this member a snapshot shows, and under which offer a received one is handed to the core. It discards a snapshot that
- * the core does not take. Leaves to others: the bytes (store/saving/snapshot.ts), carrying them (peer/), the switch (replica.ts, in one write).
+ * The encoding is in `store/saving/snapshot.ts` and the transfer in `peer/`. `replica.ts` switches to an accepted snapshot in one write.
  */
 import type { InstallSnapshot } from '../../raft/message.ts'
 import type { Membership } from '../../raft/types.ts'
@@ -12,18 +11,18 @@ import { receiveState, sendState } from '../../store/saving/snapshot.ts'
 import type { Disk } from '../disk.ts'
 import type { Replica } from '../replica.ts'
 
-/** The state of one moment. */
+/** A point-in-time view of the state. */
 export interface OpenState {
   readonly marks: StateMetadata
   readonly membership: Membership
   /** To be read once. The disk keeps the past events of that moment until reading ends. */
   readonly chunks: AsyncIterable<Buffer>
-  /** For whoever does not read the chunks. */
+  /** Call this if the chunks will not be read. */
   release(): void
 }
 
-/** A snapshot of this member as it can be sent: the message that names what it shows, and the bytes. */
-export interface OutgoingSnapshot {
+/** A snapshot that is ready to send: the message that describes it, and its bytes. */
+export interface OpenedSnapshot {
   readonly offer: InstallSnapshot
   readonly chunks: AsyncIterable<Buffer>
 }
@@ -31,7 +30,7 @@ export interface OutgoingSnapshot {
 /** Nodes come from memory, so damage on this disk never reaches another member or a backup. */
 export function openState({ store, members }: Replica, disk: Disk, pause: () => Promise<void>): OpenState {
   const image = store.captureImage()
-  const history = disk.holdHistory()
+  const history = disk.pinHistory()
   async function* chunks(): AsyncIterable<Buffer> {
     try {
       yield* sendState(image, history, pause)
@@ -43,11 +42,11 @@ export function openState({ store, members }: Replica, disk: Disk, pause: () => 
 }
 
 /**
- * @param offer What the core asked for, some time ago.
- * @returns undefined when a later term was applied since: no leader of the offer's term may speak of it, and whoever leads now makes an
- * offer of its own.
+ * @param offer The message that the core created earlier.
+ * @returns undefined if an entry of a later term was applied since. The leader of the offer's term may not send that state, and the current
+ * leader makes its own offer.
  */
-export function outgoingOf(state: OpenState, offer: InstallSnapshot): OutgoingSnapshot | undefined {
+export function toOutgoingSnapshot(state: OpenState, offer: InstallSnapshot): OpenedSnapshot | undefined {
   const { appliedIndex, appliedTerm, stampMs } = state.marks
   if (appliedTerm > offer.term) {
     state.release()
@@ -58,9 +57,9 @@ export function outgoingOf(state: OpenState, offer: InstallSnapshot): OutgoingSn
 }
 
 /**
- * Saves what arrives beside the state that counts, and offers it to the core.
+ * Saves an incoming snapshot beside the active state, and offers it to the core.
  *
- * @returns whether the core took it. Rejects when the stream is damaged or cut short. What was not taken is discarded.
+ * @returns Whether the core accepted it. If not, it is discarded. Rejects if the stream is damaged or truncated.
  */
 export async function stageIncoming(
   replica: Replica,

@@ -1,9 +1,8 @@
 /**
- * A cluster of one member, made of the data of a member whose cluster lost its majority (`--force-new-cluster`).
+ * Implements `--force-new-cluster`: makes a single-member cluster from the data of a member whose cluster lost its majority.
  *
- * Owns: what is kept (the tree, and all of the log: what was acknowledged may look uncommitted here) and what is not (the
- * other members, changes of the membership that were under way). Also whether the option is meant. Leaves to `save-state.ts` how the result
- * reaches the disk.
+ * The tree and the whole log are kept, because acknowledged writes may look uncommitted here. The other members, and membership changes in
+ * progress, are dropped. `save-state.ts` writes the result to disk.
  */
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'
@@ -14,14 +13,14 @@ import { decodeCommand } from '../../store/commands/command-codec.ts'
 import { UNCONDITIONAL } from '../../store/commands/fence.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import { addIndexGap } from '../../store/tree/index-gaps.ts'
-import type { FactChanges, Facts, RaftState } from '../disk.ts'
-import { decodeMemberChange, refusalOf, storeCommandOf } from '../membership/member-entry.ts'
-import { loneRoster, type RosterData } from '../membership/roster.ts'
-import { seatFacts } from '../saving/save-state.ts'
+import type { LogMetadata, LogMetadataChanges, StoredRaftState } from '../disk.ts'
+import { type BindingTableData, singleMemberBindings } from '../membership/binding-table.ts'
+import { decodeMemberChange, storeCommandOf, validateMemberChange } from '../membership/member-entry.ts'
+import { bindingMetadata } from '../saving/save-state.ts'
 
 /**
- * How far the store index skips. Clients may have seen changes that this member lacks. It is half of what a restore skips, so that a
- * backup from before this recovery still goes on beyond it.
+ * How far the store index skips, since clients may have seen changes that this member lacks. It is half of what a restore skips, so that
+ * restoring a backup from before this recovery still ends at a higher index.
  */
 const RECOVERY_GAP = 50_000_000
 
@@ -31,40 +30,52 @@ export interface ForceFlags {
   readonly forceNewClusterFrom: string
 }
 
-/** Whether to leave the other members behind. An option that was left on would split the cluster at every restart. */
-export function isForced(flags: ForceFlags, clusterId: string | undefined, facts: Pick<Facts, 'isRefounded'>): boolean {
-  return flags.forceNewClusterFrom === clusterId || (flags.forceNewCluster && facts.isRefounded !== true)
+/**
+ * Whether to force a new cluster at this start. A flag left on from an earlier start is ignored, or it would split the cluster at every
+ * restart.
+ */
+export function isForced(
+  flags: ForceFlags,
+  clusterId: string | undefined,
+  metadata: Pick<LogMetadata, 'isRefounded'>,
+): boolean {
+  return flags.forceNewClusterFrom === clusterId || (flags.forceNewCluster && metadata.isRefounded !== true)
 }
 
-/** The facts of a disk that `refound` has made a cluster of. */
-export function forcedFacts(
+/** The log metadata to save with the result of `toSingleMemberCluster`. */
+export function forcedClusterMetadata(
   flags: ForceFlags,
   self: MemberId,
   randomId: () => string,
-): FactChanges & { readonly roster: RosterData } {
-  const roster: RosterData = { ...loneRoster(randomId(), self, randomId()), isForced: true }
-  return { ...seatFacts(roster), roster, isRefounded: flags.forceNewCluster || null }
+): LogMetadataChanges & { readonly roster: BindingTableData } {
+  const roster: BindingTableData = { ...singleMemberBindings(randomId(), self, randomId()), isForced: true }
+  return { ...bindingMetadata(roster), roster, isRefounded: flags.forceNewCluster || null }
 }
 
-/** What a membership entry does to the store of a member that goes on alone. Later entries depend on the index that it takes. */
+/** The store command for a membership entry that is replayed during recovery. Later entries depend on the store index that it consumes. */
 export function commandOfChange({ data }: Entry, store: StateMachine, self: string | undefined): Command | undefined {
   const change = decodeMemberChange(data)
   const voters = store.members.list().map(({ id }) => memberId(id))
-  if (refusalOf(change, { voters, learners: [] }, store.members) !== undefined) return undefined
+  if (validateMemberChange(change, { voters, learners: [] }, store.members) !== undefined) return undefined
   return change.kind === 'remove' && change.id === self
     ? { kind: 'skipIndex', to: store.storeIndex + 1, fence: UNCONDITIONAL }
     : storeCommandOf(change)
 }
 
 /**
- * Makes `store` the state of a cluster of which this member is all.
+ * Turns `store` into the state of a cluster with only this member.
  *
- * The cluster gets an id of its own: members of the old one that come back are told that they belong to another.
+ * The cluster gets a new id, so that returning members of the old cluster are rejected.
  *
- * @param peerUrls where this member is to be reached from now on.
- * @param wallMs wall time; makes the new cluster's id differ when this is done twice.
+ * @param peerUrls This member's peer URLs from now on.
+ * @param wallMs The wall time, which makes the new cluster id differ if this is done twice.
  */
-export function refound(raft: RaftState, store: StateMachine, peerUrls: readonly string[], wallMs: number): RaftState {
+export function toSingleMemberCluster(
+  raft: StoredRaftState,
+  store: StateMachine,
+  peerUrls: readonly string[],
+  wallMs: number,
+): StoredRaftState {
   const { clusterId: oldId, memberId: self } = raft.identity
   for (const entry of raft.entries) {
     if (entry.index <= store.appliedIndex) continue
@@ -81,7 +92,7 @@ export function refound(raft: RaftState, store: StateMachine, peerUrls: readonly
   const membership = { voters: [self], learners: [] }
   const logStart: SnapshotMeta = { index, term: store.appliedTerm, stampMs: store.clockMs, membership }
   return {
-    identity: { clusterId: refoundedId(oldId, self, wallMs), memberId: self },
+    identity: { clusterId: forcedClusterId(oldId, self, wallMs), memberId: self },
     hardState: { ...raft.hardState, commitIndex: index },
     logStart,
     membership,
@@ -93,7 +104,7 @@ function applyNext(store: StateMachine, command: Command): void {
   store.apply({ index: store.appliedIndex + 1, term: store.appliedTerm, stampMs: store.clockMs }, command)
 }
 
-function refoundedId(oldId: string, self: string, wallMs: number): string {
+function forcedClusterId(oldId: string, self: string, wallMs: number): string {
   const hash = createHash('sha1').update(`${oldId} ${self} ${wallMs}`)
   return hash.digest('hex').slice(0, 16).replace(/^0+/, '')
 }

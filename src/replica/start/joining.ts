@@ -1,23 +1,23 @@
 /**
- * What a member of a running cluster begins with: nothing, and knowing where the others are.
+ * Builds the initial state of a member that joins a running cluster: no data, only the member list.
  *
- * Owns: that state. It is at entry 0, before the cluster was founded, so no log fits it and the leader sends a snapshot. Until
- * then this member is a learner in its own eyes, and never stands. Leaves to others: who the others are (`admission/`).
+ * The state is at entry 0, before the bootstrap entry, so the leader has to send a snapshot. Until then the member treats itself as a
+ * learner, and never campaigns.
  */
 import type { MemberJson } from '../../api.ts'
 import type { MemberId } from '../../raft/types.ts'
 import { memberId } from '../../raft/types.ts'
 import type { StoreOptions } from '../../store/options.ts'
 import { StateMachine } from '../../store/state-machine.ts'
-import type { MemberState } from '../disk.ts'
+import type { StoredMemberState } from '../disk.ts'
 
-/** @param members everybody, `self` included, as a member of the cluster lists them. */
-export function joining(
+/** @param members All members, including `self`, as a running member lists them. */
+export function joiningState(
   clusterId: string,
   self: MemberId,
   members: readonly MemberJson[],
   options: StoreOptions,
-): MemberState {
+): StoredMemberState {
   const store = new StateMachine(options)
   store.addInitialMembers(
     members.map(({ id, name, peerURLs, clientURLs }) => ({

@@ -32,7 +32,7 @@ export async function openSavedState(parts: SavingParts): Promise<SavedState> {
   const head = {
     ...{ takenAt: new Date(clock.wallMs()).toISOString(), version, clusterId, member, index },
     // A cluster that is older than such ids is still another one than any that is founded after it.
-    founding: replica.members.roster.data.founding || clusterId,
+    founding: replica.members.bindings.data.founding || clusterId,
     // The last entry may be long ago.
     clockMs: Math.floor(Math.max(marks.stampMs, replica.clockNowMs())),
   }

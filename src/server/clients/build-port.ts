@@ -20,7 +20,7 @@ export function buildMemberPort(
   metrics.add(transport.counters.roundTrips)
   return new ReplicaPort({
     ...{ replica, transport, clock, clusterId, name, time, freshness, overload, stopping, data: usage },
-    readPast: (index) => driver.readPast(index),
+    readPast: (index) => driver.readPastEvents(index),
     metricsText: (mayRead) => metrics.text(mayRead),
     writes: new WriteGate({ replica, memory, vitals, clock, heldBytesMax, waitMsMax }),
     openSavedState: () => openSavedState({ driver, replica, clock, clusterId, name, version }),

@@ -143,11 +143,11 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
   }
 
   get founding(): string | undefined {
-    return this.#replica.members.roster.data.founding || undefined
+    return this.#replica.members.bindings.data.founding || undefined
   }
 
   get disks(): Readonly<Record<string, string>> {
-    return this.#replica.members.roster.data.disks
+    return this.#replica.members.bindings.data.disks
   }
 
   quorumRead(done: (refusal: Refusal | undefined) => void): void {

@@ -7,7 +7,7 @@
 
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { condition, overloaded, type WriteAnswer } from '../../replica/requests/waiters.ts'
+import { overloaded, type ReplicaWriteResult, requestFailure } from '../../replica/requests/waiters.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'
 import { addedBytes } from '../../store/commands/command-table.ts'
 import { fitsReserve } from '../health/disk-space-rules.ts'
@@ -26,7 +26,7 @@ export interface WriteGateParts {
   readonly waitMsMax: number
 }
 
-type Done = (answer: WriteAnswer) => void
+type Done = (answer: ReplicaWriteResult) => void
 
 interface Held {
   readonly command: Command
@@ -57,14 +57,14 @@ export class WriteGate {
       return
     }
     if (!this.#parts.vitals.admitWrite(command)) {
-      done(condition('MUSTER_NO_SPACE'))
+      done(requestFailure('MUSTER_NO_SPACE'))
       return
     }
     if (this.#pass(command, done, this.#first !== undefined)) return
     const { clock, heldBytesMax, waitMsMax } = this.#parts
     const bytes = charsOf(command)
     if (this.#heldBytes + bytes > heldBytesMax) {
-      done(condition('MUSTER_OVERLOADED'))
+      done(requestFailure('MUSTER_OVERLOADED'))
       return
     }
     this.#heldBytes += bytes
@@ -85,7 +85,12 @@ export class WriteGate {
     const isTooLarge = memory.isLimitedByDisk && !fitsReserve(charsOf(command), memory.limitBytes)
     const verdict = isTooLarge ? 'refused' : isBehindOthers ? 'later' : memory.reserve(bytes)
     if (verdict === 'refused')
-      this.#useReserve(command, bytes, condition(memory.isLimitedByDisk ? 'MUSTER_NO_SPACE' : 'MUSTER_NO_MEMORY'), done)
+      this.#useReserve(
+        command,
+        bytes,
+        requestFailure(memory.isLimitedByDisk ? 'MUSTER_NO_SPACE' : 'MUSTER_NO_MEMORY'),
+        done,
+      )
     if (verdict !== 'reserved') return verdict === 'refused'
     replica.write(command, (answer) => {
       memory.release(bytes, !('condition' in answer && answer.condition.startsWith('MUSTER_TIMEOUT')))
@@ -98,7 +103,7 @@ export class WriteGate {
     return true
   }
 
-  #useReserve(command: Command, bytes: number, refusal: WriteAnswer, done: Done): void {
+  #useReserve(command: Command, bytes: number, refusal: ReplicaWriteResult, done: Done): void {
     const { replica } = this.#parts
     const answered: Done = (answer) => {
       this.#reserve.release(bytes)
@@ -114,7 +119,7 @@ export class WriteGate {
     this.#isMoving = true
     const nowMs = this.#parts.clock.monotonicMs()
     for (let first = this.#first; first !== undefined; first = this.#first) {
-      if (first.deadlineMs <= nowMs) first.done(condition('MUSTER_NO_LEADER'))
+      if (first.deadlineMs <= nowMs) first.done(requestFailure('MUSTER_NO_LEADER'))
       else if (!this.#pass(first.command, first.done, false)) break
       this.#first = first.next
       if (first.next === undefined) this.#last = undefined

@@ -2,16 +2,16 @@
  * What this member tells of itself in a handshake, and what it makes of the handshakes of others.
  *
  * Owns: the words for a member whose founding or disk is the wrong one, the warning about it, and noticing that this member is not where
- * the list says. Leaves to others: whose messages count (`replica/membership/roster.ts`), the headers (`peer/handshake.ts`).
+ * the list says. Leaves to others: whose messages count (`replica/membership/binding-table.ts`), the headers (`peer/handshake.ts`).
  */
 
 import type { Refusal } from '../../peer/handshake.ts'
 import type { PeerIdentity } from '../../peer/options.ts'
 import type { Log } from '../../platform/logger.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
-import { sameUrls } from '../../replica/admission/seeker.ts'
-import type { Identity } from '../../replica/disk.ts'
-import type { Objection, RosterData } from '../../replica/membership/roster.ts'
+import { sameUrls } from '../../replica/admission/types.ts'
+import type { MemberIdentity } from '../../replica/disk.ts'
+import type { BindingMismatch, BindingTableData } from '../../replica/membership/binding-table.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { LEVEL_BASE, LEVEL_MAX } from '../../store/commands/feature-level.ts'
 import type { Config } from '../config/config.ts'
@@ -27,7 +27,7 @@ export class Handshakes {
   #warning: NodeJS.Timeout | undefined
 
   /** @param replica is not called before `begin`. */
-  constructor(ids: Identity, config: Config, replica: () => Replica) {
+  constructor(ids: MemberIdentity, config: Config, replica: () => Replica) {
     this.#config = config
     this.#replica = replica
     const advertised = config.initialAdvertisePeerUrls.map(({ href }) => href)
@@ -45,7 +45,7 @@ export class Handshakes {
         return isGiven && !sameUrls(advertised, listed()) ? advertised : []
       },
       get roster() {
-        return replica().members.roster.data
+        return replica().members.bindings.data
       },
       get levels() {
         return { inUse: replica().store.level, agreed: agreedLevelOf(config) }
@@ -59,7 +59,7 @@ export class Handshakes {
     for (const { id, name, peerURLs } of store.members.list()) {
       const flagged = this.#config.initialCluster.find((other) => other.name === name)?.peerUrls.map(({ href }) => href)
       if (flagged !== undefined && name !== this.#config.name && !sameUrls(flagged, peerURLs)) {
-        members.mayBeAt(memberId(id), flagged)
+        members.suggestUrls(memberId(id), flagged)
       }
     }
     const { memberId: self, peerUrls = [], movedTo = [] } = this.identity
@@ -75,9 +75,9 @@ export class Handshakes {
     clearTimeout(this.#warning)
   }
 
-  readonly objectionTo = (from: MemberId, roster: RosterData): Refusal | undefined => {
+  readonly objectionTo = (from: MemberId, roster: BindingTableData): Refusal | undefined => {
     const { members, store, alarms } = this.#replica()
-    const objection = members.roster.objectionTo(from, roster)
+    const objection = members.bindings.findMismatch(from, roster)
     if (objection === undefined) return undefined
     // One text at a time, or two such members would fill the log by turns.
     if (this.#warning === undefined) {
@@ -97,13 +97,13 @@ export class Handshakes {
     return { status: 409, code: 'MUSTER_PEER_DISK', message: `member ${id} is known with another data directory` }
   }
 
-  readonly greeted = (from: MemberId, roster: RosterData, peerUrls: readonly string[]): void => {
+  readonly greeted = (from: MemberId, roster: BindingTableData, peerUrls: readonly string[]): void => {
     const replica = this.#replica()
     const { members } = replica
-    members.roster.learn(roster)
-    if (members.roster.isUnsaved) replica.requestFlush(() => {})
+    members.bindings.merge(roster)
+    if (members.bindings.isUnsaved) replica.requestFlush(() => {})
     // Also when it has told the cluster: we may have been away then, and it may be the leader that could tell us.
-    members.mayBeAt(from, peerUrls)
+    members.suggestUrls(from, peerUrls)
   }
 }
 
@@ -112,7 +112,7 @@ export function agreedLevelOf({ allowDowngrade }: Config): number {
   return allowDowngrade ? LEVEL_BASE : LEVEL_MAX
 }
 
-function explain(objection: Objection, other: string): string {
+function explain(objection: BindingMismatch, other: string): string {
   switch (objection) {
     case 'founding':
       return (

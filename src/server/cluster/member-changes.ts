@@ -12,9 +12,9 @@ import type { Authorize, MemberChangeAnswer, MemberChangesPort } from '../../htt
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { Log } from '../../platform/logger.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
-import type { MemberAnswer } from '../../replica/membership/member-changes.ts'
+import type { MemberChangeResult } from '../../replica/membership/member-changes.ts'
 import { LEARNERS_MAX, type MemberRequest } from '../../replica/membership/member-entry.ts'
-import type { Clock, ConditionCode } from '../../replica/ports.ts'
+import type { Clock, RequestFailureCode } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { addedMemberId } from '../../replica/start/bootstrap.ts'
 
@@ -25,7 +25,7 @@ const SOUND_MS = 5000
 interface Objection {
   readonly sentence: string
   /** `MUSTER_MEMBERS_UNSETTLED`: the same request is taken once what the sentence says has come true. */
-  readonly code: 'MUSTER_MEMBERS_UNSETTLED' | 'MUSTER_LAST_MEMBER' | ConditionCode
+  readonly code: 'MUSTER_MEMBERS_UNSETTLED' | 'MUSTER_LAST_MEMBER' | RequestFailureCode
 }
 
 const LAST_MEMBER: Objection = {
@@ -79,7 +79,7 @@ export class MemberChanges implements MemberChangesPort {
 
   /** Authorization needs a majority. It comes after the objections, which explain why there is none. */
   #ask(request: MemberRequest, authorize: Authorize, done: (answer: MemberChangeAnswer) => void): void {
-    const answered = (answer: MemberAnswer): void => done(this.#told(request, answer))
+    const answered = (answer: MemberChangeResult): void => done(this.#told(request, answer))
     authorize((refusal) => {
       if (refusal === undefined) this.#parts.replica.changeMembers(request, answered)
       else if (refusal === 'denied') done({ ok: false, reason: 'denied' })
@@ -93,7 +93,7 @@ export class MemberChanges implements MemberChangesPort {
     })
   }
 
-  #told(request: MemberRequest, answer: MemberAnswer): MemberChangeAnswer {
+  #told(request: MemberRequest, answer: MemberChangeResult): MemberChangeAnswer {
     if (answer.ok) return answer
     if ('condition' in answer) return this.#refuse(request.kind, objectionOf(answer.condition))
     if (answer.refusal === 'lastVoter') return this.#refuse(request.kind, LAST_MEMBER)
@@ -181,7 +181,7 @@ function unsettled(sentence: string): Objection {
   return { sentence, code: 'MUSTER_MEMBERS_UNSETTLED' }
 }
 
-function objectionOf(code: ConditionCode): Objection {
+function objectionOf(code: RequestFailureCode): Objection {
   if (code === 'MUSTER_OVERLOADED') return { sentence: 'too many membership changes are queued: retry later', code }
   return {
     sentence: 'whether the change was made is not known: look at the list of members before you ask again',

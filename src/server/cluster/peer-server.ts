@@ -2,7 +2,7 @@
 import { PeerServer } from '../../peer/server.ts'
 import type { MemberId } from '../../raft/types.ts'
 import { memberId } from '../../raft/types.ts'
-import { giveSeat } from '../../replica/admission/seats.ts'
+import { handleJoinRequest } from '../../replica/admission/join-handler.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { MemberContext } from '../context.ts'
 import type { Health } from '../health/health.ts'
@@ -43,13 +43,13 @@ export function buildPeerServer(
       stage: async (_from, message, chunks) =>
         !vitals.isAside && driver.stage(message, chunks as AsyncIterable<Buffer>).catch(tellDiskFailure),
     },
-    isMember: (other) => replica.members.isServed(other),
-    isRemoved: (other) => replica.store.members.isRemoved(other) && !replica.members.isServed(other),
+    isMember: (other) => replica.members.receivesLog(other),
+    isRemoved: (other) => replica.store.members.isRemoved(other) && !replica.members.receivesLog(other),
     members: () => replica.store.members.list().map((member) => ({ ...member, id: memberId(member.id) })),
     appliedIndex: () => replica.store.appliedIndex,
     objectionTo: handshakes.objectionTo,
     greeted: handshakes.greeted,
-    seat: (wish) => giveSeat({ replica, isConnected, log }, wish),
+    seat: (wish) => handleJoinRequest({ replica, isConnected, log }, wish),
     version: () => JSON.stringify({ etcdserver: '2.3.8', etcdcluster: '2.3.0' }),
   })
   return server

@@ -2,13 +2,13 @@
  * How a member that was removed from its cluster ends.
  *
  * Owns: when it may, and as what. Clients are sent away at once, and what they asked for is answered: the cluster goes on sending the
- * log for a moment (`farewellMs`). But the vote of a removed member may still be needed, for as long as others do not know that
+ * log for a moment (`removalGraceMs`). But the vote of a removed member may still be needed, for as long as others do not know that
  * the change is committed; so it stays until the cluster has let it go: that is an entry by which a majority knows (`forget`). It
  * hears of that in its log, or from a member that turns it away. Leaves to others: stopping (`member.ts`).
  */
 import type { Log } from '../../platform/logger.ts'
 import type { MemberId } from '../../raft/types.ts'
-import { removed } from '../../replica/admission/refusals.ts'
+import { memberRemovedRejection } from '../../replica/admission/rejections.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { MemberError } from '../errors.ts'
 
@@ -60,7 +60,7 @@ export class Removal {
     if (this.#hasBegun) return
     this.#hasBegun = true
     const { replica, log, isServing, closeClients, over } = this.#parts
-    const { sentence } = removed(says)
+    const { sentence } = memberRemovedRejection(says)
     const isAsked = isServing()
     if (isAsked) log.warn({ member: replica.id }, `${sentence}. It answers what it was asked, and stops`)
     const closing = closeClients()
@@ -75,7 +75,7 @@ export class Removal {
 
   #mayGo(): boolean {
     const { replica, log } = this.#parts
-    if (this.#isTurnedAway || !replica.members.isServed(replica.id)) return true
+    if (this.#isTurnedAway || !replica.members.receivesLog(replica.id)) return true
     this.#saidMs += LOOK_MS
     if (this.#saidMs < SAY_MS) return false
     this.#saidMs = 0

@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto'
 import type { PeerOptions } from '../../peer/options.ts'
 import { PEER_LIMITS } from '../../peer/options.ts'
 import { PeerTransport } from '../../peer/transport.ts'
-import { ROLLED_BACK } from '../../replica/admission/refusals.ts'
+import { ROLLED_BACK } from '../../replica/admission/rejections.ts'
 import { Driver } from '../../replica/driver.ts'
 import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { ReplicaSettings } from '../../replica/parts.ts'
@@ -98,11 +98,11 @@ export function buildReplication(
     log,
     firstSeq: randomInt(2 ** 47),
     wake: driver.wake,
-    later: driver.later,
+    scheduleCommitBroadcast: driver.scheduleCommitBroadcast,
     agreedLevel,
     hasSpace: () => later.health().vitals.hasSpace(),
     isDiskShort: () => later.health().space.isShort,
-    roomForCheckpoint: () => later.health().space.roomForCheckpoint(),
+    checkpointCapacity: () => later.health().space.roomForCheckpoint(),
     removed: () => later.removal().removed(),
     rolledBack: (member) =>
       replica.requestFlush(() => {

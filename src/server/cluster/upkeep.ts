@@ -1,6 +1,6 @@
 /** What a serving member keeps in line with its options: its peer URLs in the list, `--allow-downgrade`, and the alarms about its folder. */
 import { every } from '../../platform/every.ts'
-import { sameUrls } from '../../replica/admission/seeker.ts'
+import { sameUrls } from '../../replica/admission/types.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { firstReleaseOf, LEVEL_BASE } from '../../store/commands/feature-level.ts'
 import { noteFounded } from '../config/member-folder.ts'

@@ -16,7 +16,7 @@ import type { PeerTransport } from '../../peer/transport.ts'
 import { every } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { MemberId } from '../../raft/types.ts'
-import type { Members } from '../../replica/membership/members.ts'
+import type { ReplicaMembers } from '../../replica/membership/members.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { doubted, judge, sentenceOf, succeeding } from './consistency-verdict.ts'
@@ -53,7 +53,7 @@ const SAMPLE_MS = 100
 
 export interface ConsistencyCheckParts {
   readonly replica: Pick<Replica, 'id' | 'store' | 'alarms' | 'roleView' | 'status'> & {
-    readonly members: Pick<Members, 'membership' | 'remotes'>
+    readonly members: Pick<ReplicaMembers, 'membership' | 'remotes'>
   }
   readonly transport: Pick<PeerTransport, 'status'>
   readonly identity: PeerIdentity

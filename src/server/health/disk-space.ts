@@ -14,7 +14,7 @@ import { every } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Replica } from '../../replica/replica.ts'
-import type { CheckpointRoom } from '../../replica/saving/checkpoints.ts'
+import type { CheckpointCapacity } from '../../replica/saving/checkpoints.ts'
 import {
   type Bound,
   boundOf,
@@ -193,7 +193,7 @@ export class SpaceWatch {
   }
 
   /** Called just before a checkpoint is cut. */
-  roomForCheckpoint(): CheckpointRoom {
+  roomForCheckpoint(): CheckpointCapacity {
     const shortage = this.#shortage
     // A start replays the changes that a full disk kept out of the last checkpoint. They may still not fit.
     if (shortage === undefined) return this.#hasLooked ? 'enough' : 'none'

@@ -14,7 +14,7 @@ import type { Replica } from '../../replica/replica.ts'
 const POLL_INTERVAL_MS = 500
 
 export interface EraserParts {
-  readonly disk: Pick<Disk, 'renewLog'>
+  readonly disk: Pick<Disk, 'rotateLog'>
   readonly driver: Pick<Driver, 'repair'>
   readonly replica: Pick<Replica, 'store' | 'status'>
   readonly log: Log
@@ -42,7 +42,7 @@ export class Eraser {
     if (this.#isWriting) return
     if (this.#handled < replica.store.purgeCount) {
       this.#handled = replica.store.purgeCount
-      disk.renewLog()
+      disk.rotateLog()
       this.#awaitedIndex = replica.status().lastIndex
     }
     if (this.#awaitedIndex !== undefined && replica.store.appliedIndex >= this.#awaitedIndex) void this.#write()

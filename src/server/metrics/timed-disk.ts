@@ -8,8 +8,8 @@ import type { Disk } from '../../replica/disk.ts'
 /** @param synced Told how long each synced write took, milliseconds; not when it failed. */
 export function timedDisk(disk: Disk, synced: (ms: number) => void): Disk {
   return {
-    get facts() {
-      return disk.facts
+    get metadata() {
+      return disk.metadata
     },
     write: (write, sync) => {
       if (!sync) return disk.write(write, sync)
@@ -18,7 +18,7 @@ export function timedDisk(disk: Disk, synced: (ms: number) => void): Disk {
     },
     checkpoint: (checkpoint) => disk.checkpoint(checkpoint),
     stage: (keepsHistory) => disk.stage(keepsHistory),
-    holdHistory: () => disk.holdHistory(),
-    renewLog: () => disk.renewLog(),
+    pinHistory: () => disk.pinHistory(),
+    rotateLog: () => disk.rotateLog(),
   }
 }

@@ -14,10 +14,10 @@ import { Database } from '../../disk/database.ts'
 import type { ClusterNote } from '../../disk/identity-file.ts'
 import type { Log } from '../../platform/logger.ts'
 import { replaceFile } from '../../platform/replace-file.ts'
-import type { FactChanges, Identity, MemberState, RaftState } from '../../replica/disk.ts'
+import type { LogMetadataChanges, MemberIdentity, StoredMemberState, StoredRaftState } from '../../replica/disk.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import { initialMemberId } from '../../replica/start/bootstrap.ts'
-import { forcedFacts, isForced, refound } from '../../replica/start/force-new-cluster.ts'
+import { forcedClusterMetadata, isForced, toSingleMemberCluster } from '../../replica/start/force-new-cluster.ts'
 import { systemClock } from '../clock.ts'
 import type { Config } from '../config/config.ts'
 import { randomId } from '../start/seat-search.ts'
@@ -61,11 +61,11 @@ export async function salvage(
   const peerUrls = isForcing || known.length === 0 ? advertised : known
   const raft = stateOf(identity, Math.max(term, store.appliedTerm))
   store.tree.advanceTo(Math.max(store.storeIndex, note?.storeIndex ?? 0))
-  const alone = refound(raft, store, peerUrls, systemClock.wallMs())
+  const alone = toSingleMemberCluster(raft, store, peerUrls, systemClock.wallMs())
   // Any change may be among the lost ones, so every watcher has to read again.
   store.history.clear(store.storeIndex)
   await nameDoubtful(directory, doubtful, log)
-  await writeDatabase(directory, { raft: alone, store }, forcedFacts(config, identity.memberId, randomId))
+  await writeDatabase(directory, { raft: alone, store }, forcedClusterMetadata(config, identity.memberId, randomId))
   const aside = await finishSalvage(directory)
   const { clusterId } = alone.identity
   log.warn(
@@ -96,7 +96,7 @@ async function nameDoubtful(directory: string, keys: readonly string[], log: Log
   )
 }
 
-async function writeDatabase(directory: string, state: MemberState, facts: FactChanges): Promise<void> {
+async function writeDatabase(directory: string, state: StoredMemberState, facts: LogMetadataChanges): Promise<void> {
   const unfinished = join(directory, UNFINISHED)
   await rm(unfinished, { recursive: true, force: true })
   const disk = await Database.open(unfinished)
@@ -111,14 +111,14 @@ async function writeDatabase(directory: string, state: MemberState, facts: FactC
 }
 
 /** Who this member was, where its log no longer says so. */
-function identityOf(note: ClusterNote | undefined, config: Config): Identity {
+function identityOf(note: ClusterNote | undefined, config: Config): MemberIdentity {
   if (note !== undefined) return { clusterId: note.clusterId, memberId: note.memberId }
   const urls = config.initialAdvertisePeerUrls.map(({ href }) => href)
   const memberId = initialMemberId(urls, config.initialClusterToken)
   return { clusterId: memberId, memberId }
 }
 
-function stateOf(identity: Identity, term: number): RaftState {
+function stateOf(identity: MemberIdentity, term: number): StoredRaftState {
   const membership = { voters: [identity.memberId], learners: [] }
   return {
     identity,

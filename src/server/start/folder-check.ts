@@ -6,8 +6,8 @@
 import type { MemberJson } from '../../api.ts'
 import type { ClusterNote } from '../../disk/identity-file.ts'
 import { isUnused } from '../../disk/unused-data.ts'
-import { sameUrls } from '../../replica/admission/seeker.ts'
-import type { Facts, MemberState } from '../../replica/disk.ts'
+import { sameUrls } from '../../replica/admission/types.ts'
+import type { LogMetadata, StoredMemberState } from '../../replica/disk.ts'
 import { clusterId } from '../../replica/start/bootstrap.ts'
 import { isForced } from '../../replica/start/force-new-cluster.ts'
 import type { Config } from '../config/config.ts'
@@ -24,8 +24,8 @@ export type Fit = 'fits' | 'unused' | 'split'
 /** @throws MemberError MUSTER_FOLDER_MISMATCH */
 export async function fitOf(
   config: Config,
-  state: MemberState,
-  facts: Facts,
+  state: StoredMemberState,
+  facts: LogMetadata,
   note: ClusterNote | undefined,
 ): Promise<Fit> {
   const { identity } = state.raft

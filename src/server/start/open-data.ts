@@ -19,8 +19,8 @@ import { setUnusedAside } from '../../disk/unused-data.ts'
 import { existingPartOf, roomOf } from '../../disk/usage.ts'
 import type { PeerTls } from '../../peer/options.ts'
 import type { Log } from '../../platform/logger.ts'
-import { seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
-import { seek } from '../../replica/admission/seek.ts'
+import { joiningMemberOf, type UnboundDirectory } from '../../replica/admission/enroll.ts'
+import { runJoinLoop } from '../../replica/admission/join-loop.ts'
 import { isForced } from '../../replica/start/force-new-cluster.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { StoreOptions } from '../../store/options.ts'
@@ -76,7 +76,7 @@ export async function openData(
   // Without this folder the directory would look like somebody else's.
   if (noted !== undefined || isOfEtcd) await mkdir(join(directory, 'db'), { recursive: true, mode: 0o700 })
   const past = noted === 'unreadable' ? undefined : noted
-  const lost: Unseated = { holds: 'lost', past }
+  const lost: UnboundDirectory = { holds: 'lost', past }
   const parts = async (): Promise<SearchParts> => ({
     config,
     log,
@@ -84,14 +84,14 @@ export async function openData(
     signal: loading?.signal,
     onWait: loading?.waitForAdmission,
   })
-  const open = (ifEmpty?: Unseated): Promise<MemberData> =>
+  const open = (ifEmpty?: UnboundDirectory): Promise<MemberData> =>
     openWith(config, directory, log, { past, ifEmpty, parts }, loading)
   try {
     return await open(noted === undefined ? undefined : lost)
   } catch (error) {
     const loss = lossOf(error)
     if (loss === undefined) throw withFolder(error, directory, config.folder)
-    const isOfSeveral = seekerOf(startFlags(config), lost).otherUrls.length > 0
+    const isOfSeveral = joiningMemberOf(startFlags(config), lost).otherUrls.length > 0
     const reason = whatIsWrong(loss, directory)
     if (config.damagedData === 'use' && (!isOfSeveral || isForced(config, past?.clusterId, {}))) {
       log.warn({ reason }, 'the data are damaged or lost: continuing with what can be read')
@@ -109,16 +109,16 @@ export async function openData(
 
 /** Damaged data stay where they are until a majority of their own cluster has answered: they may be the best copy that is left. */
 async function untilReplaceable(past: ClusterNote | undefined, parts: SearchParts): Promise<void> {
-  const damaged: Unseated = { holds: 'damaged', past }
+  const damaged: UnboundDirectory = { holds: 'damaged', past }
   const search = new SeatSearch(parts)
-  const seeker = seekerOf(startFlags(parts.config), damaged)
-  const found = await seek(seeker, { disk: search.randomId() }, async () => {}, search)
+  const seeker = joiningMemberOf(startFlags(parts.config), damaged)
+  const found = await runJoinLoop(seeker, { disk: search.randomId() }, async () => {}, search)
   if (found.kind === 'refuse') throw new MemberError(found.code, found.sentence)
 }
 
 interface Opening {
   readonly past?: ClusterNote | undefined
-  readonly ifEmpty?: Unseated | undefined
+  readonly ifEmpty?: UnboundDirectory | undefined
   parts(): Promise<SearchParts>
 }
 
@@ -135,7 +135,7 @@ async function openWith(
   try {
     const storeOptions = storeSettings(config, disk, diskBytes)
     const saved = await disk.load(storeOptions, progress)
-    const fit = saved === undefined ? 'fits' : await fitOf(config, saved, disk.facts, past)
+    const fit = saved === undefined ? 'fits' : await fitOf(config, saved, disk.metadata, past)
     if (fit !== 'unused') {
       const state = await startState(disk, saved, storeOptions, await parts(), ifEmpty)
       return { disk, diskBytes, storeOptions, state, fit }

@@ -1,7 +1,7 @@
 /**
  * The search for a seat, on the true network.
  *
- * Owns: the ports of `replica/admission/seek.ts`: timeouts, and the peer port of a founder that waits. Leaves to
+ * Owns: the ports of `replica/admission/join-loop.ts`: timeouts, and the peer port of a founder that waits. Leaves to
  * `replica/admission/` every decision.
  */
 
@@ -13,11 +13,11 @@ import type { PeerTls } from '../../peer/options.ts'
 import { askForSeat } from '../../peer/seat.ts'
 import { WaitingPort } from '../../peer/waiting-port.ts'
 import type { Log } from '../../platform/logger.ts'
-import type { Applicant } from '../../replica/admission/charter.ts'
-import type { Request } from '../../replica/admission/decide.ts'
+import type { BootstrapStatus } from '../../replica/admission/bootstrap-config.ts'
+import type { AddressedJoinRequest } from '../../replica/admission/decide.ts'
 import type { StartFlags } from '../../replica/admission/enroll.ts'
-import type { SeekPorts } from '../../replica/admission/seek.ts'
-import type { Answer, SeatAnswer } from '../../replica/admission/seeker.ts'
+import type { JoinLoopPorts } from '../../replica/admission/join-loop.ts'
+import type { JoinResponse, PeerProbeResult } from '../../replica/admission/types.ts'
 import type { Config } from '../config/config.ts'
 import { listenAll } from './listen.ts'
 import { waitsForAdmission } from './wait-reasons.ts'
@@ -57,19 +57,19 @@ export function startFlags(config: Config): StartFlags {
 }
 
 /** Whoever made it closes it, before the member's own peer port opens. */
-export class SeatSearch implements SeekPorts {
+export class SeatSearch implements JoinLoopPorts {
   readonly log: Log
   readonly randomId = randomId
   readonly #parts: SearchParts
   #port: WaitingPort | undefined
-  #applicant: Applicant | undefined
+  #applicant: BootstrapStatus | undefined
 
   constructor(parts: SearchParts) {
     this.#parts = parts
     this.log = parts.log
   }
 
-  async look(urls: readonly string[]): Promise<readonly Answer[]> {
+  async probe(urls: readonly string[]): Promise<readonly PeerProbeResult[]> {
     const enough = new AbortController()
     const over = this.#or(enough.signal)
     let grace: NodeJS.Timeout | undefined
@@ -89,15 +89,15 @@ export class SeatSearch implements SeekPorts {
     return answers
   }
 
-  request({ url, wish }: Request): Promise<SeatAnswer> {
+  request({ url, joinRequest }: AddressedJoinRequest): Promise<JoinResponse> {
     const signal = this.#or(AbortSignal.timeout(SEAT_MS_MAX))
-    return askForSeat(url, wish, this.#parts.tls, signal).catch((error: Error) => ({
+    return askForSeat(url, joinRequest, this.#parts.tls, signal).catch((error: Error) => ({
       kind: 'notNow',
       reason: error.message,
     }))
   }
 
-  async show(applicant: Applicant | undefined): Promise<void> {
+  async publishStatus(applicant: BootstrapStatus | undefined): Promise<void> {
     if (applicant === undefined) return this.close()
     this.#applicant = applicant
     if (this.#port !== undefined) return

@@ -44,10 +44,10 @@ const REQUEST_BYTES_MAX = 256 * 1024 * 1024
  */
 const LARGE: LargeBounds = {
   smallBytesMax: 16 * 1024,
-  togetherBytesMax: 1024 * 1024,
+  batchBytesMax: 1024 * 1024,
   heldBytesMax: 64 * 1024 * 1024,
-  restShare: 2,
-  restMsMax: 1000,
+  pauseFactor: 2,
+  pauseMsMax: 1000,
 }
 /** How long a removed member still gets the log: longer than its clients' last answers may take (`DRAIN_MS_MAX` in `member.ts`). */
 const FAREWELL_MS = 2000
@@ -87,8 +87,8 @@ export function replicaSettings(config: Config, id: MemberId, diskBytes: number,
     requestBytesMax: Math.min(REQUEST_BYTES_MAX, shares.queue),
     large: LARGE,
     requestMsMax: REQUEST_MS_BASE + 2 * config.electionTimeoutMs,
-    awayMsMax: config.electionTimeoutMs,
-    farewellMs: FAREWELL_MS,
+    electionTimeoutMs: config.electionTimeoutMs,
+    removalGraceMs: FAREWELL_MS,
     inboxMax: INBOX_MESSAGES_MAX,
   }
 }

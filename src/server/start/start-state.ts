@@ -8,14 +8,20 @@
 import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
 import { isMember } from '../../raft/membership.ts'
 import { EntryKind, memberId } from '../../raft/types.ts'
-import { applicationOf, enroll, type StartFlags, seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
-import { ROLLED_BACK, removed } from '../../replica/admission/refusals.ts'
-import type { Disk, MemberState } from '../../replica/disk.ts'
-import { loneRoster, type RosterData, UNNAMED } from '../../replica/membership/roster.ts'
-import { saveState, seatFacts } from '../../replica/saving/save-state.ts'
+import {
+  enroll,
+  joiningMemberOf,
+  type StartFlags,
+  savedJoinProgress,
+  type UnboundDirectory,
+} from '../../replica/admission/enroll.ts'
+import { memberRemovedRejection, ROLLED_BACK } from '../../replica/admission/rejections.ts'
+import type { Disk, StoredMemberState } from '../../replica/disk.ts'
+import { type BindingTableData, NO_INCARNATION, singleMemberBindings } from '../../replica/membership/binding-table.ts'
+import { bindingMetadata, saveState } from '../../replica/saving/save-state.ts'
 import { initialMemberId } from '../../replica/start/bootstrap.ts'
-import { forcedFacts, isForced, refound } from '../../replica/start/force-new-cluster.ts'
-import { joining } from '../../replica/start/joining.ts'
+import { forcedClusterMetadata, isForced, toSingleMemberCluster } from '../../replica/start/force-new-cluster.ts'
+import { joiningState } from '../../replica/start/joining.ts'
 import { LEVEL_MAX } from '../../store/commands/feature-level.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { StoreOptions } from '../../store/options.ts'
@@ -30,8 +36,8 @@ import { WAITS_FOR_DISCOVERY } from './wait-reasons.ts'
 const LOST = 'this member has been part of a cluster, and its data are not in its data directory'
 
 /** Everything a member's parts start from. */
-export interface StartState extends MemberState {
-  readonly roster: RosterData
+export interface StartState extends StoredMemberState {
+  readonly roster: BindingTableData
 }
 
 /**
@@ -45,10 +51,10 @@ export interface StartState extends MemberState {
  */
 export async function startState(
   disk: Disk,
-  saved: MemberState | undefined,
+  saved: StoredMemberState | undefined,
   options: StoreOptions,
   parts: SearchParts,
-  ifEmpty: Unseated = { holds: 'nothing' },
+  ifEmpty: UnboundDirectory = { holds: 'nothing' },
 ): Promise<StartState> {
   const { config, log } = parts
   const isNew = ifEmpty.holds === 'nothing'
@@ -56,10 +62,10 @@ export async function startState(
   const state = saved ?? (isNew ? await takenOver(disk, options, parts) : undefined)
   if (state === undefined) {
     // The option may stand in a file that all members share.
-    if (config.forceNewCluster) await disk.write({ facts: { isRefounded: true } }, false)
+    if (config.forceNewCluster) await disk.write({ metadata: { isRefounded: true } }, false)
     if (isNew) return seated(disk, await firstFlags(disk, parts), ifEmpty, options, parts)
     const flags = startFlags(config)
-    if (flags.mayRejoin && seekerOf(flags, ifEmpty).otherUrls.length > 0)
+    if (flags.mayRejoin && joiningMemberOf(flags, ifEmpty).otherUrls.length > 0)
       return seated(disk, flags, ifEmpty, options, parts)
     throw new MemberError('MUSTER_ALREADY_BOOTSTRAPPED', LOST)
   }
@@ -76,22 +82,22 @@ export async function startState(
   const isForcing = isForceMeant(disk, state, parts)
   if (store.members.isRemoved(raft.identity.memberId)) {
     // Until the cluster has let it go it may be needed for one more vote (`cluster/removal.ts`).
-    const { code, sentence } = removed()
+    const { code, sentence } = memberRemovedRejection()
     if (!isMember(raft.membership, raft.identity.memberId) || isForcing) throw new MemberError(code, sentence)
   }
   if (isForcing) return refounded(disk, state, parts)
   // The option was taken away: when it comes again, it is meant again.
-  if (disk.facts.isRefounded && !config.forceNewCluster) await disk.write({ facts: { isRefounded: null } }, true)
-  if (disk.facts.roster?.rolledBack?.includes(raft.identity.memberId))
+  if (disk.metadata.isRefounded && !config.forceNewCluster) await disk.write({ metadata: { isRefounded: null } }, true)
+  if (disk.metadata.roster?.rolledBack?.includes(raft.identity.memberId))
     throw new StoreError('MUSTER_DATA_DAMAGED', ROLLED_BACK)
-  if (!disk.facts.isRestored) return withRoster(disk, state)
+  if (!disk.metadata.isRestored) return withRoster(disk, state)
   return seated(disk, startFlags(config), { holds: 'backup', restored: state }, options, parts)
 }
 
 /** The flags of a member that has never run, with the members that discovery names. */
 async function firstFlags(disk: Disk, { config: given, log, onWait }: SearchParts): Promise<StartFlags> {
   const flags = startFlags(given)
-  const discovered = applicationOf(disk)?.discovered
+  const discovered = savedJoinProgress(disk)?.discovered
   if (discovered?.token === given.discovery) return { ...flags, ...discovered, isDiscovered: true }
   if (given.discovery !== '') onWait?.(WAITS_FOR_DISCOVERY)
   const config = await resolveInitialCluster(
@@ -106,7 +112,7 @@ async function firstFlags(disk: Disk, { config: given, log, onWait }: SearchPart
 async function seated(
   disk: Disk,
   flags: StartFlags,
-  directory: Unseated,
+  directory: UnboundDirectory,
   options: StoreOptions,
   parts: SearchParts,
 ): Promise<StartState> {
@@ -128,11 +134,11 @@ async function seated(
 }
 
 /** Data of etcd or of an older release get the id of their disk here. The others remember it from the first handshake on. */
-async function withRoster(disk: Disk, state: MemberState): Promise<StartState> {
-  const { roster: known } = disk.facts
+async function withRoster(disk: Disk, state: StoredMemberState): Promise<StartState> {
+  const { roster: known } = disk.metadata
   if (known !== undefined) return { ...state, roster: known }
-  const roster = loneRoster(UNNAMED, state.raft.identity.memberId, randomId())
-  await disk.write({ facts: seatFacts(roster) }, true)
+  const roster = singleMemberBindings(NO_INCARNATION, state.raft.identity.memberId, randomId())
+  await disk.write({ metadata: bindingMetadata(roster) }, true)
   return { ...state, roster }
 }
 
@@ -141,7 +147,7 @@ async function takenOver(
   disk: Disk,
   options: StoreOptions,
   { config, log, tls, signal, onWait }: SearchParts,
-): Promise<MemberState | undefined> {
+): Promise<StoredMemberState | undefined> {
   const { dataDir } = config
   if (!holdsEtcd(dataDir)) return undefined
   // Read on this one start only: most members never saw an etcd.
@@ -165,14 +171,14 @@ async function takenOver(
     return state
   }
   await (await import('../../disk/etcd/takeover-file.ts')).writeNote(dataDir, data)
-  const state = joining(place.clusterId, memberId(data.memberId), place.members, options)
+  const state = joiningState(place.clusterId, memberId(data.memberId), place.members, options)
   await saveState(disk, state)
   log.info({}, "another member took over this etcd cluster's data, and sends them: etcd's own files stay as they are")
   return state
 }
 
 /** Whether this member is all of its cluster already, also when what its log holds is applied. */
-function isWhole({ raft, store }: MemberState): boolean {
+function isWhole({ raft, store }: StoredMemberState): boolean {
   const { membership, entries, identity } = raft
   const { voters, learners } = membership
   const isAlone = voters.length === 1 && voters[0] === identity.memberId && learners.length === 0
@@ -180,14 +186,14 @@ function isWhole({ raft, store }: MemberState): boolean {
 }
 
 /** Whether the others, if there were any, would look for this member there. */
-function isAt({ raft, store }: MemberState, peerUrls: readonly string[]): boolean {
+function isAt({ raft, store }: StoredMemberState, peerUrls: readonly string[]): boolean {
   const known = store.members.get(raft.identity.memberId)?.peerURLs ?? []
   return known.toSorted().join() === peerUrls.toSorted().join()
 }
 
-function isForceMeant(disk: Disk, state: MemberState, { config, log }: SearchParts): boolean {
+function isForceMeant(disk: Disk, state: StoredMemberState, { config, log }: SearchParts): boolean {
   const { clusterId } = state.raft.identity
-  if (isForced(config, clusterId, disk.facts)) return true
+  if (isForced(config, clusterId, disk.metadata)) return true
   if (config.forceNewClusterFrom !== '') {
     log.warn(
       { clusterId },
@@ -205,15 +211,15 @@ function isForceMeant(disk: Disk, state: MemberState, { config, log }: SearchPar
   return false
 }
 
-async function refounded(disk: Disk, state: MemberState, { config, log }: SearchParts): Promise<StartState> {
+async function refounded(disk: Disk, state: StoredMemberState, { config, log }: SearchParts): Promise<StartState> {
   const { raft, store } = state
   if (store.appliedIndex === 0) {
     const why = 'it joined a cluster and was never sent the data. Use the data directory of another member'
     throw new MemberError('MUSTER_NOTHING_TO_KEEP', `cannot make a new cluster of this member: ${why}`)
   }
   const peerUrls = config.initialAdvertisePeerUrls.map((url) => url.href)
-  const alone = refound(raft, store, peerUrls, systemClock.wallMs())
-  const facts = forcedFacts(config, alone.identity.memberId, randomId)
+  const alone = toSingleMemberCluster(raft, store, peerUrls, systemClock.wallMs())
+  const facts = forcedClusterMetadata(config, alone.identity.memberId, randomId)
   await saveState(disk, { raft: alone, store }, facts)
   log.warn(
     { clusterId: alone.identity.clusterId, peerUrls },

@@ -23,9 +23,9 @@ import {
 import type { ListedMember, PeerTls } from '../../peer/options.ts'
 import type { Log } from '../../platform/logger.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
-import { bind, isMajority } from '../../replica/admission/paxos.ts'
-import { removed, taken } from '../../replica/admission/refusals.ts'
-import type { ClusterListing } from '../../replica/admission/seeker.ts'
+import { isMajority, promiseOrAccept } from '../../replica/admission/paxos.ts'
+import { alreadyBootstrappedRejection, memberRemovedRejection } from '../../replica/admission/rejections.ts'
+import type { ClusterListing } from '../../replica/admission/types.ts'
 import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 import { listenAll } from './listen.ts'
@@ -109,7 +109,7 @@ class Founding {
 
   hear(request: FoundingRequest): Promise<Standing> {
     const heard = this.#writing.then(async () => {
-      const pledge = bind(this.#pledge, request.ballot, request.choice)
+      const pledge = promiseOrAccept(this.#pledge, request.ballot, request.choice)
       if (pledge !== this.#pledge) await writeNote(this.#parts.config.dataDir, this.#parts.data, pledge)
       this.#pledge = pledge
       return this.standing()
@@ -197,6 +197,6 @@ class Founding {
 function checkPlace(listing: ClusterListing, self: MemberId): void {
   const listed = listing.members.find(({ id }) => id === self)
   if (listed?.clientURLs.length === 0) return
-  const { code, sentence } = listed === undefined ? removed() : taken(self)
+  const { code, sentence } = listed === undefined ? memberRemovedRejection() : alreadyBootstrappedRejection(self)
   throw new MemberError(code, sentence)
 }

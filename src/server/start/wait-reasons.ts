@@ -6,7 +6,7 @@
  */
 import type { PeerErrorCode } from '../../peer/errors.ts'
 import type { RemoteStatus } from '../../peer/remote.ts'
-import type { Answer } from '../../replica/admission/seeker.ts'
+import type { PeerProbeResult } from '../../replica/admission/types.ts'
 
 export const WAITS_FOR_DISCOVERY = 'waiting for the discovery service to list all members'
 export const WAITS_FOR_TAKEOVER = "waiting for the other members, to take over etcd's data with them"
@@ -31,7 +31,7 @@ export function waitsForMajority(remotes: readonly Pick<RemoteStatus, 'connected
 }
 
 /** For a member that founds, joins or rejoins a cluster. @param answers Those of the other members' peer ports. */
-export function waitsForAdmission(answers: readonly Answer[]): string {
+export function waitsForAdmission(answers: readonly PeerProbeResult[]): string {
   const reached = answers.filter((answer) => !('silence' in answer)).length
   const goal = answers.some((answer) => 'listing' in answer)
     ? 'to be admitted to the cluster'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { type RestoreOptions, restore } from '../../../src/disk/backup/restore.ts'
 import { Database } from '../../../src/disk/database.ts'
-import type { MemberState } from '../../../src/replica/disk.ts'
+import type { StoredMemberState } from '../../../src/replica/disk.ts'
 import { initialMemberId } from '../../../src/replica/start/bootstrap.ts'
 import { LEVEL_MAX } from '../../../src/store/commands/feature-level.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
@@ -24,7 +24,7 @@ async function options(fill: (rig: StoreRig) => void, clockMs?: number): Promise
 }
 
 /** What a member finds when it starts there. */
-async function started(dataDir: string): Promise<MemberState> {
+async function started(dataDir: string): Promise<StoredMemberState> {
   const disk = await Database.open(dataDir)
   try {
     const state = await disk.load()

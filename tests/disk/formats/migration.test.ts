@@ -47,7 +47,7 @@ async function found(directory: string): Promise<string> {
   try {
     const { raft, store } = (await disk.load()) ?? expect.fail('there is no state')
     const events = await eventsOn(disk, store.history.clearedTo)
-    return JSON.stringify([raft, disk.facts, store.digest(), store.marks, events, disk.needsRepair])
+    return JSON.stringify([raft, disk.metadata, store.digest(), store.marks, events, disk.needsRepair])
   } finally {
     await disk.close()
   }

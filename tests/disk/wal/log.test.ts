@@ -11,7 +11,7 @@ test('entries of any size come back, also from several processes', async () => {
   const files = new MemoryFiles()
   const entries = [0, 1, 423, 424, 425, 20_000, 7].map((bytes, at) => entry(at + 1, 1, bytes))
   await append(files, entries.slice(0, 3))
-  await (await openLog(files)).write({ facts: {}, entries: entries.slice(3) }, true)
+  await (await openLog(files)).write({ metadata: {}, entries: entries.slice(3) }, true)
   expect(await recover(files)).toMatchObject({ entries, sequence: 4, hole: undefined })
 })
 
@@ -24,10 +24,10 @@ test.each([1, 3, 4, 8])('an entry at index %i replaces that one and all later on
 test('facts that need no sync wait for the next record, and null takes one away', async () => {
   const files = new MemoryFiles()
   const log = await append(files, entriesTo(1))
-  await log.write({ facts: { isRestored: true, isRefounded: true } }, false)
+  await log.write({ metadata: { isRestored: true, isRefounded: true } }, false)
   expect([log.facts, (await recover(files)).facts]).toEqual([{ isRestored: true, isRefounded: true }, {}])
-  await log.write({ facts: {}, entries: [entry(2)] }, true)
-  await log.write({ facts: { isRestored: null } }, true)
+  await log.write({ metadata: {}, entries: [entry(2)] }, true)
+  await log.write({ metadata: { isRestored: null } }, true)
   expect((await recover(files)).facts).toEqual({ isRefounded: true })
 })
 
@@ -36,7 +36,7 @@ test('records go to the disk one at a time, and each is answered only when it is
   const syncs: (() => void)[] = []
   const log = await openLog(files, { sync: (land) => new Promise((done) => syncs.push(() => done(land()))) })
   let answered = 0
-  for (const one of entriesTo(5)) void log.write({ facts: {}, entries: [one] }, true).then(() => ++answered)
+  for (const one of entriesTo(5)) void log.write({ metadata: {}, entries: [one] }, true).then(() => ++answered)
   for (let landed = 0; landed <= 5; landed += 1) {
     await nextPass()
     expect([answered, files.mark, syncs.length]).toEqual([landed, landed, landed < 5 ? 1 : 0])
@@ -51,16 +51,16 @@ test('after a write that failed, none is made', async () => {
   const log = await openLog(files, {
     sync: async (land) => (++syncs === 2 ? Promise.reject(new Error('full')) : land()),
   })
-  await log.write({ facts: {}, entries: [entry(1)] }, true)
+  await log.write({ metadata: {}, entries: [entry(1)] }, true)
   for (const index of [2, 3])
-    await expect(log.write({ facts: {}, entries: [entry(index)] }, true)).rejects.toThrow('full')
+    await expect(log.write({ metadata: {}, entries: [entry(index)] }, true)).rejects.toThrow('full')
   expect((await recover(files)).entries).toEqual(entriesTo(1))
 })
 
 test('a full segment is followed by a new one, which has all the facts', async () => {
   const files = new MemoryFiles()
   const log = await openLog(files)
-  await log.write({ facts: { isRestored: true }, entries: [entry(1)] }, true)
+  await log.write({ metadata: { isRestored: true }, entries: [entry(1)] }, true)
   await append(files, entriesTo(7).slice(1))
   expect(segmentsOf(files).map((path) => files.files.get(path)?.length)).toEqual([3, 3, 1].map((n) => n * RECORD_BYTES))
   expect(await recover(files)).toMatchObject({ facts: { isRestored: true }, entries: entriesTo(7) })
@@ -75,7 +75,7 @@ test.each([
 ])('a log that starts after entry %i needs its segments from number %i on', async (index, first) => {
   const files = new MemoryFiles()
   const log = await append(files, entriesTo(7))
-  await log.write({ facts: { logStart: startAt(index, 1) } }, true)
+  await log.write({ metadata: { logStart: startAt(index, 1) } }, true)
   expect(log.firstSegment).toBe(first)
   for (const path of segmentsOf(files).slice(0, first - 1)) files.files.delete(path)
   expect(await recover(files)).toMatchObject({ entries: entriesTo(7).slice(3 * (first - 1)), hole: undefined })
@@ -84,7 +84,7 @@ test.each([
 test('after another state has taken its place, no earlier entry counts', async () => {
   const files = new MemoryFiles()
   const log = await append(files, entriesTo(7))
-  await log.write({ facts: { logStart: startAt(4, 2) }, startsAnew: true }, true)
+  await log.write({ metadata: { logStart: startAt(4, 2) }, startsAnew: true }, true)
   expect([log.firstSegment, (await recover(files)).entries]).toEqual([4, []])
 })
 
@@ -97,7 +97,7 @@ test('trimming deletes whole segments, and changes none of the others', async ()
   await rig.disk.compact()
   expect(segmentsOf(files)).toEqual(all)
   const third = files.files.get(all[2] as string)
-  await rig.disk.write({ facts: { logStart: startAt(10, 1) } }, true)
+  await rig.disk.write({ metadata: { logStart: startAt(10, 1) } }, true)
   await rig.disk.compact()
   expect([segmentsOf(files), files.files.get(all[2] as string)]).toEqual([all.slice(2), third])
   expect((await DiskRig.on(await files.open())).store.digest()).toBe(rig.store.digest())
@@ -112,7 +112,7 @@ test('long values stay in their segments for as long as the history, or a reader
   const written = segmentsOf(files)
   await rig.trim()
   expect(files.files.get('history/00000001.events')?.length).toBeLessThan(2000)
-  const held = rig.disk.holdHistory()
+  const held = rig.disk.pinHistory()
   for (const _ of values) await rig.do(command.set('/other', 'v'))
   await rig.trim()
   const events = await eventsOn(held, 0)

@@ -32,7 +32,7 @@ export async function openLog(files: MemoryFiles, access: Access = {}): Promise<
 /** Writes a record for each entry. */
 export async function append(files: MemoryFiles, entries: readonly Entry[]): Promise<WriteAheadLog> {
   const log = await openLog(files)
-  for (const one of entries) await log.write({ facts: {}, entries: [one] }, true)
+  for (const one of entries) await log.write({ metadata: {}, entries: [one] }, true)
   return log
 }
 

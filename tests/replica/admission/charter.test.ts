@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
-import { type Applicant, deliberate } from '../../../src/replica/admission/charter.ts'
+import { type BootstrapStatus, paxosStep } from '../../../src/replica/admission/bootstrap-config.ts'
 import { cases } from '../../support/search.ts'
 
 /** Who deliberates, and for each founder how old the pledge is that it sees; null: that one does not answer. */
@@ -17,19 +17,19 @@ test('one charter is chosen, whoever sees whom', () => {
     fc.integer({ min: 2, max: 5 }),
     fc.array(step, { maxLength: 80, size: 'max' }),
     (size, steps) => {
-      const pasts = Array.from({ length: size }, (_, at): Applicant[] => [
+      const pasts = Array.from({ length: size }, (_, at): BootstrapStatus[] => [
         { clusterId: 'c1', memberId: memberId(`${at + 1}`), disk: `d${at}`, pledge: {} },
       ])
       const chosen = new Set<string>()
       const knowing = new Set<number>()
       let foundings = 0
       const turn = (who: number, ages: readonly (number | null)[]): void => {
-        const own = pasts[who] as Applicant[]
-        const self = own.at(-1) as Applicant
+        const own = pasts[who] as BootstrapStatus[]
+        const self = own.at(-1) as BootstrapStatus
         const seen = pasts.flatMap((past, at) =>
           at === who || ages[at] === null ? [] : (past.at(-1 - (ages[at] ?? 0)) ?? []),
         )
-        const next = deliberate(self, seen, size, `f${++foundings}`)
+        const next = paxosStep(self, seen, size, `f${++foundings}`)
         if (next === undefined) return
         if ('pledge' in next) own.push({ ...self, pledge: next.pledge })
         else {

@@ -2,15 +2,20 @@
 import { describe, expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
 import { decide } from '../../../src/replica/admission/decide.ts'
-import { type Past, type StartFlags, seekerOf, type Unseated } from '../../../src/replica/admission/enroll.ts'
-import type { Answer, Application, ClusterListing } from '../../../src/replica/admission/seeker.ts'
+import {
+  joiningMemberOf,
+  type LostMemberInfo,
+  type StartFlags,
+  type UnboundDirectory,
+} from '../../../src/replica/admission/enroll.ts'
+import type { ClusterListing, JoinProgress, PeerProbeResult } from '../../../src/replica/admission/types.ts'
 import { bootstrap, initialIdentity } from '../../../src/replica/start/bootstrap.ts'
 
 const CLUSTER = ['a', 'b', 'c'].map((name) => ({ name, peerUrls: [`http://${name}`] }))
 const idOf = (name: string) => initialIdentity(CLUSTER, name, 't').memberId
 const { clusterId, memberId: A } = initialIdentity(CLUSTER, 'a', 't')
 const OURS = 'd1'
-const PAST: Past = { clusterId, memberId: A, founding: 'f1', members: [] }
+const PAST: LostMemberInfo = { clusterId, memberId: A, founding: 'f1', members: [] }
 
 const entry = (name: string, hasServed = true, id = idOf(name)) => {
   return { id, name, peerURLs: [`http://${name}`], clientURLs: hasServed ? [`http://${name}:1`] : [] }
@@ -19,31 +24,31 @@ const OTHERS = [entry('b'), entry('c')]
 const FREE = [entry('a', false), ...OTHERS]
 const SERVED = [entry('a'), ...OTHERS]
 
-const running = (members: ClusterListing['members'], disks = {}, more = {}, url = 'http://b'): Answer => ({
+const running = (members: ClusterListing['members'], disks = {}, more = {}, url = 'http://b'): PeerProbeResult => ({
   url,
   listing: { clusterId, members, roster: { founding: 'f1', disks, hadOlder: false }, ...more },
 })
-const rosterless = (members: ClusterListing['members']): Answer => ({
+const rosterless = (members: ClusterListing['members']): PeerProbeResult => ({
   url: 'http://c',
   listing: { clusterId, members },
 })
-const SILENT: Answer = { url: 'http://c', silence: 'nobody listens at http://c' }
+const SILENT: PeerProbeResult = { url: 'http://c', silence: 'nobody listens at http://c' }
 
 function decided(
-  answers: readonly Answer[],
+  answers: readonly PeerProbeResult[],
   more: Partial<StartFlags> = {},
-  directory: Unseated = { holds: 'nothing' },
-  application: Application = { disk: OURS },
+  directory: UnboundDirectory = { holds: 'nothing' },
+  application: JoinProgress = { disk: OURS },
 ) {
   const flags = { name: 'a', peerUrls: ['http://a'], initialCluster: CLUSTER, token: 't', mayRejoin: false }
-  const seeker = seekerOf({ ...flags, initialClusterState: 'new', ...more }, directory)
+  const seeker = joiningMemberOf({ ...flags, initialClusterState: 'new', ...more }, directory)
   const first = decide(seeker, application, answers, 'f9')
   // It may note what it has learned before it acts.
   return first.application?.knownCluster ? { ...first, ...decide(seeker, first.application, answers, 'f9') } : first
 }
 const asks = (kind: string, id: string = A, more = {}) => ({
   kind: 'ask',
-  requests: [{ wish: { kind, memberId: id }, ...more }],
+  requests: [{ joinRequest: { kind, memberId: id }, ...more }],
 })
 const refuses = (code: string) => ({ kind: 'refuse', code })
 const REJOIN = { mayRejoin: true }
@@ -59,7 +64,10 @@ describe('an empty founder', () => {
   })
 
   test('founds nothing with a majority of empty ones while a member of the cluster answers', () => {
-    const empty: Answer = { url: 'http://c', applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} } }
+    const empty: PeerProbeResult = {
+      url: 'http://c',
+      applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} },
+    }
     expect(decided([empty])).toMatchObject({ kind: 'pledge' })
     expect(decided([empty, running(SERVED)], REJOIN)).toMatchObject(asks('replace'))
   })
@@ -73,14 +81,17 @@ describe('an empty founder', () => {
     ],
     ['an initial member of some other cluster', running([entry('b')], {}, { clusterId: 'c2' }), 'pledge'],
   ])('founds nothing beside %s, and remembers only what is certain', (_, answer, later) => {
-    const empty: Answer = { url: 'http://c', applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} } }
+    const empty: PeerProbeResult = {
+      url: 'http://c',
+      applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} },
+    }
     const { kind, application } = decided([empty, answer])
     expect(kind).toMatch(/wait|refuse/)
     expect(decided([empty], {}, undefined, application).kind).toBe(later)
   })
 
   test('does not count founders with other flags', () => {
-    const other: Answer = {
+    const other: PeerProbeResult = {
       url: 'http://c',
       applicant: { clusterId: 'c2', memberId: idOf('c'), disk: 'd3', pledge: {} },
     }
@@ -153,7 +164,7 @@ describe('a member that joins', () => {
 })
 
 describe('a member that has had data', () => {
-  const lost: Unseated = { holds: 'lost', past: PAST }
+  const lost: UnboundDirectory = { holds: 'lost', past: PAST }
 
   test('never takes its old id again, and founds nothing', () => {
     expect(decided([running(FREE)], REJOIN, lost)).toMatchObject(asks('replace'))
@@ -162,7 +173,10 @@ describe('a member that has had data', () => {
   })
 
   test('takes the seat that an operator has added at its new address', () => {
-    const moved: Unseated = { holds: 'lost', past: { ...PAST, members: [{ ...entry('a'), peerURLs: ['http://old'] }] } }
+    const moved: UnboundDirectory = {
+      holds: 'lost',
+      past: { ...PAST, members: [{ ...entry('a'), peerURLs: ['http://old'] }] },
+    }
     expect(decided([running([entry('a', false, memberId('7')), ...OTHERS])], REJOIN, moved)).toMatchObject(
       asks('claim', '7'),
     )
@@ -173,7 +187,7 @@ describe('a member that has had data', () => {
   })
 
   test('keeps damaged files until a majority of its own founding has answered', () => {
-    const damaged: Unseated = { holds: 'damaged', past: PAST }
+    const damaged: UnboundDirectory = { holds: 'damaged', past: PAST }
     expect(decided([running(SERVED)], REJOIN, damaged)).toMatchObject(asks('confirm'))
     const foreign = running(SERVED, {}, { roster: { founding: 'f2', disks: {}, hadOlder: false } })
     expect(decided([foreign], REJOIN, damaged)).toEqual({
@@ -184,7 +198,7 @@ describe('a member that has had data', () => {
 })
 
 test('a backup is never given up for a seat, whatever the flags say', () => {
-  const backup: Unseated = { holds: 'backup', restored: bootstrap(CLUSTER, 'a', 't', {}) }
+  const backup: UnboundDirectory = { holds: 'backup', restored: bootstrap(CLUSTER, 'a', 't', {}) }
   expect(decided([running(SERVED)], REJOIN, backup)).toMatchObject(refuses('MUSTER_RESTORED_ALONE'))
   expect(decided([running(SERVED, {}, { clusterId: 'c2' })], REJOIN, backup)).toMatchObject({ kind: 'wait' })
 })

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { LogConflict } from '../../../src/raft/raft.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
-import { Contradictions } from '../../../src/replica/health/contradictions.ts'
+import { LogConflictAlarm } from '../../../src/replica/health/log-conflict-alarm.ts'
 import { makeReplica, SILENT, turns } from '../builders.ts'
 
 test('an intact member refuses a leader that lost committed entries, and raises an alarm until it agrees with one', () => {
@@ -48,11 +48,11 @@ test.each([
 ] as const)('%s: the alarm names the member, the place, and what to do', (kind, words) => {
   const alarms = new Alarms(SILENT)
   const member = { id: 'b2', name: 'b', peerURLs: [], clientURLs: [] }
-  const contradictions = new Contradictions(alarms, { get: () => member })
+  const contradictions = new LogConflictAlarm(alarms, { get: () => member })
   const found = { kind, member: 'b2', term: 4, index: 7 } as unknown as LogConflict
-  contradictions.note(found)
+  contradictions.update(found)
   expect(alarms.list()[0]?.text).toContain(words)
   expect(alarms.list()[0]?.text).toContain('add it again')
-  contradictions.note(undefined)
+  contradictions.update(undefined)
   expect(alarms.list()).toEqual([])
 })

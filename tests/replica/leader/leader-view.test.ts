@@ -19,7 +19,7 @@ describe('the clock', () => {
   test('goes on between stamps, not for ever, and stands still without a leader', () => {
     const { time, view } = makeView()
     view.change({ role: 'follower', term: 1, leader: OTHER }, time.nowMs)
-    view.noteClock(500, time.nowMs)
+    view.recordClock(500, time.nowMs)
     time.nowMs += 300
     expect(view.clockNowMs()).toBe(800)
     time.nowMs += 5000
@@ -53,10 +53,10 @@ describe('a write without news', () => {
   test('lost its leader, or the connection, or only time', () => {
     const { view } = makeView()
     view.change({ role: 'follower', term: 1, leader: OTHER }, 200)
-    view.heard(250)
-    expect(view.explain(200)).toBe('MUSTER_TIMEOUT_LEADER_LOST')
-    expect(view.explain(201)).toBe('MUSTER_TIMEOUT')
-    expect(view.explain(251)).toBe('MUSTER_TIMEOUT_CONNECTION_LOST')
+    view.recordPeerContact(250)
+    expect(view.timeoutCode(200)).toBe('MUSTER_TIMEOUT_LEADER_LOST')
+    expect(view.timeoutCode(201)).toBe('MUSTER_TIMEOUT')
+    expect(view.timeoutCode(251)).toBe('MUSTER_TIMEOUT_CONNECTION_LOST')
   })
 })
 

@@ -12,7 +12,7 @@ function makeSteward(clientUrls: readonly string[] = ['http://x:2']) {
   const store = new StateMachine()
   const attributes = { peerUrls: ['http://x:1'], name: '', clientUrls }
   store.addInitialMembers([ME, NEW].map((id) => ({ kind: 'putMember', id, ...attributes })))
-  const steward = new LearnerPromotion({ roundMs: 1000, farewellMs: 5000 })
+  const steward = new LearnerPromotion({ roundMs: 1000, removalGraceMs: 5000 })
   const state = { role: 'leader', commitIndex: 100, matchIndex: 0, progress: 'replicate', answers: true }
   const proposed: MemberChange[] = []
   const raft = {
@@ -28,7 +28,7 @@ function makeSteward(clientUrls: readonly string[] = ['http://x:2']) {
     proposed.push(change)
     return { kind: 2, origin: ME, seq: 1, data: new Uint8Array(), checksum: 0 }
   }
-  return { store, state, proposed, at: (nowMs: number) => steward.tend(raft, store.members, nowMs, number) }
+  return { store, state, proposed, at: (nowMs: number) => steward.proposeIfDue(raft, store.members, nowMs, number) }
 }
 
 test('a learner votes once it reaches, within a round, what was committed when the round began', () => {

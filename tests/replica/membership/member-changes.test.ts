@@ -1,15 +1,15 @@
 /** Changes of the membership that wait: asked for one at a time, again while their fate is open, and answered once. */
 import { expect, test } from 'vitest'
 import { memberId, type Proposal } from '../../../src/raft/types.ts'
-import { type MemberAnswer, MemberChanges } from '../../../src/replica/membership/member-changes.ts'
+import { MemberChangeQueue, type MemberChangeResult } from '../../../src/replica/membership/member-changes.ts'
 import type { MemberChange, MemberRequest } from '../../../src/replica/membership/member-entry.ts'
 
 const [B, C] = [memberId('b2'), memberId('c3')]
 
 function makeChanges() {
-  const changes = new MemberChanges()
+  const changes = new MemberChangeQueue()
   const proposed: string[] = []
-  const heard: MemberAnswer[] = []
+  const heard: MemberChangeResult[] = []
   const state = { answer: 'accepted' as const as 'accepted' | 'membershipPending' }
   let seq = 0
   const number = (change: MemberChange): Proposal => {
@@ -26,7 +26,7 @@ function makeChanges() {
   const prepare = (request: MemberRequest): MemberChange => {
     return request.kind === 'update' ? { ...request, seenIndex: seen.index } : request
   }
-  const at = (nowMs: number): void => changes.propose(raft, nowMs, { prepare, number })
+  const at = (nowMs: number): void => changes.propose(raft, nowMs, { prepare, toProposal: number })
   const add = (id = B, deadlineMs = 1000): boolean => {
     return changes.add({ kind: 'remove', id }, (answer) => heard.push(answer), deadlineMs)
   }
@@ -85,7 +85,7 @@ test('one that waits for too long is given up, and so are all when the member st
   changes.flush()
   expect(heard).toEqual([])
   changes.expire(100)
-  changes.endAll('MUSTER_STOPPED')
+  changes.failAll('MUSTER_STOPPED')
   changes.flush()
   expect(heard).toEqual([
     { ok: false, condition: 'MUSTER_TIMEOUT' },
@@ -115,7 +115,7 @@ test('where a snapshot jumped over what was proposed its fate is not known; what
   add(B)
   add(C)
   at(0)
-  changes.jumped()
+  changes.onSnapshotInstalled()
   changes.flush()
   expect(heard).toEqual([{ ok: false, condition: 'MUSTER_TIMEOUT_LEADER_LOST' }])
   at(1)

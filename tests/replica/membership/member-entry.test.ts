@@ -7,8 +7,8 @@ import {
   encodeMemberChange,
   LEARNERS_MAX,
   type MemberChange,
-  refusalOf,
   storeCommandOf,
+  validateMemberChange,
 } from '../../../src/replica/membership/member-entry.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 
@@ -70,14 +70,15 @@ describe('a change', () => {
     [{ kind: 'forget', id: GONE }, undefined],
     [{ kind: 'forget', id: A }, 'idNotFound'],
   ] as readonly (readonly [MemberChange, string | undefined])[])('%j is refused as %s', (change, refusal) => {
-    expect(refusalOf(change, { voters: [A, B, C], learners: [] }, makeStore().members)).toBe(refusal)
+    expect(validateMemberChange(change, { voters: [A, B, C], learners: [] }, makeStore().members)).toBe(refusal)
   })
 
   test('that comes again late undoes nothing, also where somebody else put back in between what it found', () => {
     const store = makeStore()
     const seenIndex = store.members.modifiedIndexOf(A)
     const change: MemberChange = { kind: 'update', id: A, peerUrls: ['http://a:2'], seenIndex }
-    const refused = (): string | undefined => refusalOf(change, { voters: [A, B, C], learners: [] }, store.members)
+    const refused = (): string | undefined =>
+      validateMemberChange(change, { voters: [A, B, C], learners: [] }, store.members)
     const move = (index: number, url: string): void => {
       const attributes = { peerUrls: [url], name: undefined, clientUrls: undefined }
       store.apply({ index, term: 1, stampMs: 0 }, { kind: 'putMember', id: A, ...attributes })
@@ -90,16 +91,18 @@ describe('a change', () => {
 
   test('never takes the last vote, also where learners are left', () => {
     const { members } = makeStore()
-    expect(refusalOf({ kind: 'remove', id: A }, { voters: [A], learners: [B, C] }, members)).toBe('lastVoter')
-    expect(refusalOf({ kind: 'remove', id: B }, { voters: [A], learners: [B, C] }, members)).toBeUndefined()
+    expect(validateMemberChange({ kind: 'remove', id: A }, { voters: [A], learners: [B, C] }, members)).toBe(
+      'lastVoter',
+    )
+    expect(validateMemberChange({ kind: 'remove', id: B }, { voters: [A], learners: [B, C] }, members)).toBeUndefined()
   })
 
   test('adds nobody while sixteen learners wait already, however many members vote', () => {
     const { members } = makeStore()
     const learners = Array.from({ length: LEARNERS_MAX }, (_, i) => memberId(`f${i.toString(16)}`))
     const add: MemberChange = { kind: 'add', id: NEW, peerUrls: ['http://d:1'] }
-    expect(refusalOf(add, { voters: [A, B, C], learners }, members)).toBe('tooManyLearners')
-    expect(refusalOf(add, { voters: [A, B, C], learners: learners.slice(1) }, members)).toBeUndefined()
+    expect(validateMemberChange(add, { voters: [A, B, C], learners }, members)).toBe('tooManyLearners')
+    expect(validateMemberChange(add, { voters: [A, B, C], learners: learners.slice(1) }, members)).toBeUndefined()
   })
 
   test('tells core and store of the same', () => {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { RAFT_DEFAULTS } from '../../../src/raft/config.ts'
 import { memberId } from '../../../src/raft/types.ts'
-import type { MemberAnswer } from '../../../src/replica/membership/member-changes.ts'
+import type { MemberChangeResult } from '../../../src/replica/membership/member-changes.ts'
 import type { MemberRequest } from '../../../src/replica/membership/member-entry.ts'
 import type { Replica } from '../../../src/replica/replica.ts'
 import { makeReplica, makeSettings, turns } from '../builders.ts'
@@ -23,8 +23,8 @@ function makeLoneReplica() {
   return { ...made, told, state }
 }
 
-function change(replica: Replica, request: MemberRequest): MemberAnswer | undefined {
-  let heard: MemberAnswer | undefined
+function change(replica: Replica, request: MemberRequest): MemberChangeResult | undefined {
+  let heard: MemberChangeResult | undefined
   replica.changeMembers(request, (answer) => {
     heard = answer
   })
@@ -54,7 +54,7 @@ test('one that moves is talked to elsewhere, one that is removed for a while yet
   expect(change(replica, { kind: 'remove', id: NEW })).toEqual({ ok: true })
   expect(told.slice(1)).toEqual([[[NEW, moved]], [[NEW, moved]]])
   expect(replica.store.members.get(NEW)).toBeUndefined()
-  expect(replica.members.isServed(NEW)).toBe(true)
+  expect(replica.members.receivesLog(NEW)).toBe(true)
 })
 
 test('a removed member is let go after a while, and counted no more', () => {
@@ -63,7 +63,7 @@ test('a removed member is let go after a while, and counted no more', () => {
   change(replica, { kind: 'remove', id: NEW })
   replica.unreachable(NEW)
   expect(replica.stats.followers.has(NEW)).toBe(true)
-  for (let waited = 0; waited < 1500 && replica.members.isServed(NEW); waited += 100) {
+  for (let waited = 0; waited < 1500 && replica.members.receivesLog(NEW); waited += 100) {
     pass(100)
     replica.tick()
     turns(replica)
@@ -114,7 +114,7 @@ test('a removed learner that starts again may stand, though it never voted: the 
 
 test('a replica that stops takes no more changes, and answers those that wait', () => {
   const { replica } = makeReplica(['a', 'b', 'c'])
-  const heard: MemberAnswer[] = []
+  const heard: MemberChangeResult[] = []
   const ask = (): void => replica.changeMembers({ kind: 'remove', id: replica.id }, (answer) => heard.push(answer))
   ask()
   replica.stop()
@@ -131,8 +131,8 @@ test("the loss of a voter's disk is told once, and its messages count no more", 
   const log = { debug: nothing, info: nothing, warn: nothing, error: (_: object, line: string) => lines.push(line) }
   const { replica } = makeReplica(['a', 'b', 'c'], { log })
   const [b, c] = replica.members.remotes().keys()
-  for (const lost of [undefined, b, b]) replica.members.noteLost(lost)
-  expect(replica.members.trusted([{ from: b }, { from: c }])).toEqual([{ from: c }])
+  for (const lost of [undefined, b, b]) replica.members.reportRolledBack(lost)
+  expect(replica.members.filterTrusted([{ from: b }, { from: c }])).toEqual([{ from: c }])
   expect(lines).toEqual([
     expect.stringMatching(/came back without the log.*remove it from the cluster and add it again$/),
   ])

@@ -1,51 +1,56 @@
 /** Whose messages count, what is learned from whom, and what of it reaches the disk. */
 import { expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
+import {
+  BINDINGS_MAX,
+  BindingTable,
+  type BindingTableData,
+  NO_INCARNATION,
+} from '../../../src/replica/membership/binding-table.ts'
 import { decodeMemberChange, encodeMemberChange } from '../../../src/replica/membership/member-entry.ts'
-import { DISKS_MAX, Roster, type RosterData, UNNAMED } from '../../../src/replica/membership/roster.ts'
 import { makeReplica } from '../builders.ts'
 
 const [A, B] = [memberId('a'), memberId('b')]
-const data = (founding: string, disks: Record<string, string>, hadOlder = false): RosterData => ({
+const data = (founding: string, disks: Record<string, string>, hadOlder = false): BindingTableData => ({
   founding,
   disks,
   hadOlder,
 })
 const rosterOf = (founding: string, isRemoved = (_: string) => false) =>
-  new Roster(A, data(founding, { a: '1', b: '2' }), isRemoved)
+  new BindingTable(A, data(founding, { a: '1', b: '2' }), isRemoved)
 
 test.each([
   [data('f1', { b: '2' }), undefined],
   [data('f2', { b: '2' }), 'founding'],
-  [data(UNNAMED, { b: '2' }), 'founding'],
+  [data(NO_INCARNATION, { b: '2' }), 'founding'],
   [data('f1', { b: '9' }), 'theirDisk'],
   [data('f1', { a: '9', b: '2' }), 'ourDisk'],
 ])('against %j the objection is %s', (theirs, objection) => {
-  expect(rosterOf('f1').objectionTo(B, theirs)).toBe(objection)
+  expect(rosterOf('f1').findMismatch(B, theirs)).toBe(objection)
 })
 
 test('upgraded data take the founding of a cluster that has had older members, and of no other', () => {
-  const [named, upgraded] = [rosterOf('f1'), rosterOf(UNNAMED)]
-  expect(upgraded.objectionTo(B, named.data)).toBe('founding')
-  named.learn({ ...named.data, hadOlder: true })
-  expect([named.objectionTo(B, upgraded.data), upgraded.objectionTo(B, named.data)]).toEqual([undefined, undefined])
-  upgraded.learn(named.data)
+  const [named, upgraded] = [rosterOf('f1'), rosterOf(NO_INCARNATION)]
+  expect(upgraded.findMismatch(B, named.data)).toBe('founding')
+  named.merge({ ...named.data, hadOlder: true })
+  expect([named.findMismatch(B, upgraded.data), upgraded.findMismatch(B, named.data)]).toEqual([undefined, undefined])
+  upgraded.merge(named.data)
   expect(upgraded.takeUnsaved()).toEqual(named.data)
 })
 
 test('the first disk of an id counts for good, and only news is written', () => {
   const roster = rosterOf('f1')
-  roster.learn(data('f1', { b: '9' }))
+  roster.merge(data('f1', { b: '9' }))
   expect(roster.takeUnsaved()).toBeUndefined()
-  roster.learn(data('f1', { c: '3' }))
+  roster.merge(data('f1', { c: '3' }))
   expect(roster.takeUnsaved()?.disks).toEqual({ a: '1', b: '2', c: '3' })
   expect(roster.isUnsaved).toBe(false)
 })
 
 test('removed members make room, and a full roster takes no more', () => {
   const roster = rosterOf('f1', (id) => id === B)
-  for (let id = 1; id <= 2 * DISKS_MAX; id++) roster.bind(`${id}`, '7')
-  expect(Object.keys(roster.data.disks)).toHaveLength(DISKS_MAX)
+  for (let id = 1; id <= 2 * BINDINGS_MAX; id++) roster.bind(`${id}`, '7')
+  expect(Object.keys(roster.data.disks)).toHaveLength(BINDINGS_MAX)
   expect(roster.data.disks).not.toHaveProperty('b')
 })
 
@@ -62,9 +67,9 @@ test('a claim is written as an addition, and a replacement as a removal, for rel
 
 test('what a member has learned is in the facts of its next flush', () => {
   const { replica } = makeReplica(['a', 'b'])
-  replica.members.roster.learn(data('f1', { b: '2' }))
+  replica.members.bindings.merge(data('f1', { b: '2' }))
   replica.requestFlush(() => {})
   const write = replica.poll()
   expect(write?.sync).toBe(true)
-  expect(JSON.stringify(write?.facts.roster)).toContain('"b":"2"')
+  expect(JSON.stringify(write?.metadata.roster)).toContain('"b":"2"')
 })

@@ -4,17 +4,17 @@ import { describe, expect, test } from 'vitest'
 import type { Propose } from '../../../src/raft/message.ts'
 import { type EntryKind, memberId, type Proposal } from '../../../src/raft/types.ts'
 import { type LargeBounds, LargeProposals } from '../../../src/replica/requests/large-proposals.ts'
-import type { WriteAnswer } from '../../../src/replica/requests/waiters.ts'
+import type { ReplicaWriteResult } from '../../../src/replica/requests/waiters.ts'
 import { encodeCommand } from '../../../src/store/commands/command-codec.ts'
 import { command } from '../../support/store-rig.ts'
 import { makeReplica, setCommand, turns } from '../builders.ts'
 
 const BOUNDS: LargeBounds = {
   smallBytesMax: 10,
-  togetherBytesMax: 100,
+  batchBytesMax: 100,
   heldBytesMax: 300,
-  restShare: 2,
-  restMsMax: 1000,
+  pauseFactor: 2,
+  pauseMsMax: 1000,
 }
 const [LEADER, FOLLOWER] = [memberId('a'), memberId('b')]
 
@@ -29,17 +29,17 @@ function propose(term: number, ...proposals: readonly Proposal[]): Propose {
 test('renewals wait for no rest, however many share an entry', () => {
   const data = encodeCommand(command.renew(Array(1000).fill('/services/web/one'), 30_000))
   const message = propose(1, { ...proposal(1, 0), data })
-  expect(new LargeProposals(BOUNDS).sift(message)).toBe(message)
+  expect(new LargeProposals(BOUNDS).holdBackLarge(message)).toBe(message)
 })
 
 describe('of a follower', () => {
   test('small ones pass, large ones are kept until their turn', () => {
     const large = new LargeProposals(BOUNDS)
     const small = propose(1, proposal(1, 10))
-    expect(large.sift(small)).toBe(small)
-    expect(large.sift(propose(1, proposal(2, 11), proposal(3, 1)))).toEqual(propose(1, proposal(3, 1)))
-    expect(large.sift(propose(1, proposal(4, 200)))).toBeUndefined()
-    expect(large.isOpen(1, 0, 0)).toBe(true)
+    expect(large.holdBackLarge(small)).toBe(small)
+    expect(large.holdBackLarge(propose(1, proposal(2, 11), proposal(3, 1)))).toEqual(propose(1, proposal(3, 1)))
+    expect(large.holdBackLarge(propose(1, proposal(4, 200)))).toBeUndefined()
+    expect(large.mayAppend(1, 0, 0)).toBe(true)
     expect([large.next([]), large.next([]), large.next([])]).toEqual([
       propose(1, proposal(2, 11)),
       propose(1, proposal(4, 200)),
@@ -49,10 +49,10 @@ describe('of a follower', () => {
 
   test('those beyond the bound are dropped, and there is room again when some have gone', () => {
     const large = new LargeProposals(BOUNDS)
-    for (const seq of [1, 2, 3]) large.sift(propose(1, proposal(seq, 150)))
-    large.isOpen(1, 0, 0)
+    for (const seq of [1, 2, 3]) large.holdBackLarge(propose(1, proposal(seq, 150)))
+    large.mayAppend(1, 0, 0)
     expect(large.next([])).toEqual(propose(1, proposal(1, 150)))
-    large.sift(propose(1, proposal(4, 150)))
+    large.holdBackLarge(propose(1, proposal(4, 150)))
     expect([large.next([]), large.next([]), large.next([])]).toEqual([
       propose(1, proposal(2, 150)),
       propose(1, proposal(4, 150)),
@@ -62,18 +62,18 @@ describe('of a follower', () => {
 
   test('those of an earlier term are forgotten', () => {
     const large = new LargeProposals(BOUNDS)
-    large.isOpen(1, 0, 0)
-    large.sift(propose(1, proposal(1, 150)))
-    large.began(0, 5)
+    large.mayAppend(1, 0, 0)
+    large.holdBackLarge(propose(1, proposal(1, 150)))
+    large.markAppended(0, 5)
     // The entry may have been cut off: nobody waits for it in the next term.
-    expect(large.isOpen(2, 0, 3)).toBe(true)
+    expect(large.mayAppend(2, 0, 3)).toBe(true)
     expect(large.next([])).toBeUndefined()
   })
 })
 
 test('own ones and those of followers take turns; own ones that fit go together', () => {
   const large = new LargeProposals(BOUNDS)
-  for (const seq of [1, 2]) large.sift(propose(0, proposal(seq, 50)))
+  for (const seq of [1, 2]) large.holdBackLarge(propose(0, proposal(seq, 50)))
   const own = [proposal(7, 50), proposal(8, 50), proposal(9, 50)]
   expect([large.next(own), large.next(own), large.next(own), large.next(own.slice(2))]).toEqual([
     propose(0, proposal(1, 50)),
@@ -86,17 +86,17 @@ test('own ones and those of followers take turns; own ones that fit go together'
 
 test('the next waits until the last are written, and then twice as long, if anybody else is there', () => {
   const large = new LargeProposals(BOUNDS)
-  expect(large.isOpen(1, 0, 4)).toBe(true)
-  large.began(0, 5)
+  expect(large.mayAppend(1, 0, 4)).toBe(true)
+  large.markAppended(0, 5)
   large.noteSmall()
-  expect([large.isOpen(1, 40, 4), large.isOpen(1, 50, 5), large.isOpen(1, 149, 6), large.isOpen(1, 150, 6)]).toEqual([
-    false,
-    false,
-    false,
-    true,
-  ])
-  large.began(200, 7)
-  expect([large.isOpen(1, 250, 6), large.isOpen(1, 250, 7)]).toEqual([false, true])
+  expect([
+    large.mayAppend(1, 40, 4),
+    large.mayAppend(1, 50, 5),
+    large.mayAppend(1, 149, 6),
+    large.mayAppend(1, 150, 6),
+  ]).toEqual([false, false, false, true])
+  large.markAppended(200, 7)
+  expect([large.mayAppend(1, 250, 6), large.mayAppend(1, 250, 7)]).toEqual([false, true])
 })
 
 test('a leader applies one large write after the other, and small ones between', () => {
@@ -104,17 +104,17 @@ test('a leader applies one large write after the other, and small ones between',
   turns(replica)
   const answered: string[] = []
   const write = (path: string, bytes: number): void =>
-    replica.write(setCommand(path, 'x'.repeat(bytes)), (answer: WriteAnswer) => {
+    replica.write(setCommand(path, 'x'.repeat(bytes)), (answer: ReplicaWriteResult) => {
       answered.push(`${path} ${answer.ok}`)
     })
   /** Each turn takes 5 ms. */
   const work = (): void => {
     while (replica.poll() !== undefined) {
-      replica.answer()
+      replica.flushResults()
       pass(5)
       replica.written()
     }
-    replica.answer()
+    replica.flushResults()
   }
   for (const path of ['/a', '/b']) write(path, 60_000)
   write('/small', 1)

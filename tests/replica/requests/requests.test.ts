@@ -1,9 +1,9 @@
 /** What clients ask for, on its way in. */
 import { expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
-import { MemberChanges } from '../../../src/replica/membership/member-changes.ts'
+import { MemberChangeQueue } from '../../../src/replica/membership/member-changes.ts'
 import { Requests } from '../../../src/replica/requests/requests.ts'
-import { Waiters } from '../../../src/replica/requests/waiters.ts'
+import { RequestWaiters } from '../../../src/replica/requests/waiters.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 import { ME } from '../builders.ts'
 
@@ -15,8 +15,8 @@ function makeRequests() {
     id: ME,
     store,
     clock: { monotonicMs: () => 0, wallMs: () => 0 },
-    waiters: new Waiters(10, 1000),
-    changes: new MemberChanges(),
+    waiters: new RequestWaiters(10, 1000),
+    changes: new MemberChangeQueue(),
     waitMsMax: 1000,
     firstSeq: 1,
   })

@@ -1,12 +1,12 @@
 /** When a checkpoint is due, what counts as saved, and who hears of it. */
 import { describe, expect, test, vi } from 'vitest'
-import { type CheckpointBounds, type CheckpointRoom, Checkpoints } from '../../../src/replica/saving/checkpoints.ts'
+import { type CheckpointBounds, type CheckpointCapacity, Checkpoints } from '../../../src/replica/saving/checkpoints.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
 import { ME, makeEntry } from '../builders.ts'
 
 const MEMBERSHIP = { voters: [ME], learners: [] }
 
-function make(bounds: Partial<CheckpointBounds> = {}, room?: () => CheckpointRoom) {
+function make(bounds: Partial<CheckpointBounds> = {}, room?: () => CheckpointCapacity) {
   const rig = new StoreRig()
   const checkpoints = new Checkpoints({ entries: 10, bytes: 1e9, ...bounds }, 0, room)
   const take = () => checkpoints.take(rig.store, MEMBERSHIP)
@@ -28,14 +28,14 @@ describe('a checkpoint is due', () => {
       expect(turn(9)).toBeUndefined()
       const checkpoint = turn(1)
       expect(checkpoint).toMatchObject({ marks: { appliedIndex }, membership: MEMBERSHIP, isWhole: false })
-      checkpoint?.ended(true)
+      checkpoint?.onFinished(true)
     }
   })
 
   test('after so many bytes of commands', () => {
     const { turn } = make({ bytes: 1000 })
     expect(turn(1, 999)).toBeUndefined()
-    turn(1, 1)?.ended(true)
+    turn(1, 1)?.onFinished(true)
     expect(turn(1, 999)).toBeUndefined()
     expect(turn(1, 1)).toBeDefined()
   })
@@ -64,7 +64,7 @@ describe('a checkpoint is due', () => {
     const first = turn(1)
     rig.do(command.remove('/k'))
     expect(turn(1)).toBeUndefined()
-    first.ended(true)
+    first.onFinished(true)
     expect(turn(0)?.checksum.count).toBe(0)
   })
 
@@ -83,7 +83,7 @@ describe('a checkpoint is due', () => {
   test('not for what a snapshot has replaced', () => {
     const { checkpoints, turn } = make()
     turn(9)
-    checkpoints.replaced(100)
+    checkpoints.onSnapshotInstalled(100)
     expect([turn(9), checkpoints.savedIndex]).toEqual([undefined, 100])
   })
 })
@@ -94,15 +94,15 @@ describe('the saved index', () => {
     const checkpoint = turn(10)
     turn(5)
     expect(checkpoints.savedIndex).toBe(0)
-    checkpoint?.ended(true)
-    expect([checkpoints.savedIndex, checkpoints.wholeIndex]).toEqual([10, 0])
+    checkpoint?.onFinished(true)
+    expect([checkpoints.savedIndex, checkpoints.fullIndex]).toEqual([10, 0])
   })
 
   test('does not go back when a snapshot has overtaken a checkpoint', () => {
     const { checkpoints, turn } = make()
     const checkpoint = turn(10)
-    checkpoints.replaced(100)
-    checkpoint?.ended(true)
+    checkpoints.onSnapshotInstalled(100)
+    checkpoint?.onFinished(true)
     expect(checkpoints.savedIndex).toBe(100)
   })
 })
@@ -123,9 +123,9 @@ describe('whoever asks for one', () => {
     const first = turn(10)
     checkpoints.request(done, false)
     expect(turn(count)).toBeUndefined()
-    first?.ended(true)
+    first?.onFinished(true)
     expect(done).not.toHaveBeenCalled()
-    take()?.ended(true)
+    take()?.onFinished(true)
     expect([done.mock.calls.length, checkpoints.savedIndex]).toEqual([1, 10 + count])
   })
 
@@ -133,11 +133,11 @@ describe('whoever asks for one', () => {
     const { checkpoints, take, turn } = make()
     const done = vi.fn()
     checkpoints.request(done, false)
-    turn(3)?.ended(false)
+    turn(3)?.onFinished(false)
     expect([done.mock.calls.length, checkpoints.savedIndex]).toEqual([0, 0])
     const whole = take()
-    whole?.ended(true)
-    expect([whole?.isFull, done.mock.calls.length, checkpoints.savedIndex, checkpoints.wholeIndex]).toEqual([
+    whole?.onFinished(true)
+    expect([whole?.isFull, done.mock.calls.length, checkpoints.savedIndex, checkpoints.fullIndex]).toEqual([
       true,
       1,
       3,
@@ -149,7 +149,7 @@ describe('whoever asks for one', () => {
 
 describe('on a disk that is short of room', () => {
   test('a checkpoint is deferred without blocking its caller, and is taken once there is room', () => {
-    let room: CheckpointRoom = 'none'
+    let room: CheckpointCapacity = 'none'
     const { checkpoints, take, turn } = make({}, () => room)
     const done = vi.fn()
     checkpoints.request(done, false)

@@ -6,9 +6,9 @@ test('whoever asks hears when the disk has the flush that began after, not one t
   const flusher = new Flusher()
   const heard: string[] = []
   flusher.request(() => heard.push('first'))
-  expect(flusher.isUnderWay).toBe(false)
+  expect(flusher.isInProgress).toBe(false)
   flusher.begin()
-  expect(flusher.isUnderWay).toBe(true)
+  expect(flusher.isInProgress).toBe(true)
   flusher.request(() => heard.push('second'))
   flusher.written()
   expect(heard).toEqual(['first'])

@@ -2,11 +2,11 @@
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { EntryKind } from '../../../src/raft/types.ts'
-import type { RaftState } from '../../../src/replica/disk.ts'
+import type { StoredRaftState } from '../../../src/replica/disk.ts'
 import { encodeMemberChange } from '../../../src/replica/membership/member-entry.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
 import { bootstrap } from '../../../src/replica/start/bootstrap.ts'
-import { refound } from '../../../src/replica/start/force-new-cluster.ts'
+import { toSingleMemberCluster } from '../../../src/replica/start/force-new-cluster.ts'
 import { MemoryFiles } from '../../support/memory-files.ts'
 import { makeEntry, setCommand } from '../builders.ts'
 
@@ -22,14 +22,14 @@ function deadMember() {
     makeEntry(3, 1, {}, setCommand('/only-in-the-log')),
     makeEntry(4, 1, { kind: EntryKind.membership, data, checksum: crc32(data) }),
   ]
-  const dead: RaftState = { ...raft, hardState: { term: 3, vote: undefined, commitIndex: 2 }, entries }
+  const dead: StoredRaftState = { ...raft, hardState: { term: 3, vote: undefined, commitIndex: 2 }, entries }
   return { dead, store }
 }
 
 test('keeps the tree, with what only the log held, and its indexes; of the members nobody but itself', () => {
   const { dead, store } = deadMember()
   const before = store.storeIndex
-  const raft = refound(dead, store, URLS, 1)
+  const raft = toSingleMemberCluster(dead, store, URLS, 1)
   expect(store.tree.find('/committed')?.modifiedIndex).toBe(before + 1)
   expect(store.tree.find('/only-in-the-log')?.modifiedIndex).toBe(before + 2)
   expect(store.members.list()).toEqual([{ id: dead.identity.memberId, name: '', peerURLs: URLS, clientURLs: [] }])
@@ -45,7 +45,7 @@ test('keeps the tree, with what only the log held, and its indexes; of the membe
 test('is another cluster than the one that died, and than one made before', () => {
   const ids = [1, 2].map((wallMs) => {
     const { dead, store } = deadMember()
-    return { old: dead.identity.clusterId, now: refound(dead, store, URLS, wallMs).identity.clusterId }
+    return { old: dead.identity.clusterId, now: toSingleMemberCluster(dead, store, URLS, wallMs).identity.clusterId }
   })
   expect(new Set([ids[0]?.old, ids[0]?.now, ids[1]?.now]).size).toBe(3)
 })
@@ -56,7 +56,7 @@ test('stands on disk without an entry of the old log', async () => {
   const disk = await files.open()
   await disk.load()
   await saveState(disk, { raft: dead, store })
-  const raft = refound(dead, store, URLS, 1)
+  const raft = toSingleMemberCluster(dead, store, URLS, 1)
   await saveState(disk, { raft, store })
   await disk.close()
   const found = await (await files.open()).load()

@@ -2,27 +2,27 @@
 import { crc32 } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 import { EntryKind, memberId } from '../../../src/raft/types.ts'
+import { Applier } from '../../../src/replica/iteration/applier.ts'
 import { Expirer } from '../../../src/replica/leader/expirer.ts'
-import { MemberChanges } from '../../../src/replica/membership/member-changes.ts'
-import { Members } from '../../../src/replica/membership/members.ts'
-import { loneRoster } from '../../../src/replica/membership/roster.ts'
-import { Waiters } from '../../../src/replica/requests/waiters.ts'
+import { singleMemberBindings } from '../../../src/replica/membership/binding-table.ts'
+import { MemberChangeQueue } from '../../../src/replica/membership/member-changes.ts'
+import { ReplicaMembers } from '../../../src/replica/membership/members.ts'
+import { RequestWaiters } from '../../../src/replica/requests/waiters.ts'
 import { IndexSteps } from '../../../src/replica/saving/index-steps.ts'
 import { LogRetention } from '../../../src/replica/saving/log-retention.ts'
-import { Applier } from '../../../src/replica/turn/applier.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 import { ME, makeEntry, makeWaiter, SILENT, setCommand } from '../builders.ts'
 
 function makeApplier(appliedTerm = 0) {
-  const waiters = new Waiters(10, 1000)
+  const waiters = new RequestWaiters(10, 1000)
   const expirer = new Expirer()
   const keeper = new LogRetention({ entriesMax: 1, bytesMax: 1024 })
   const store = new StateMachine()
-  const changes = new MemberChanges()
-  const members = new Members({
+  const changes = new MemberChangeQueue()
+  const members = new ReplicaMembers({
     id: ME,
     restored: { membership: { voters: [ME], learners: [] } },
-    roster: loneRoster('f1', ME, 'd1'),
+    roster: singleMemberBindings('f1', ME, 'd1'),
     raft: { applyMembership: () => ({ voters: [ME], learners: [memberId('b2')] }), markDemoted: () => {} },
     store,
     transport: { setRemotes: () => {} },
@@ -33,13 +33,13 @@ function makeApplier(appliedTerm = 0) {
     id: ME,
     waiters,
     expirer,
-    keeper,
+    retention: keeper,
     members,
     changes,
     appliedTerm,
     steps: new IndexSteps(),
   })
-  return { applier, waiters, expirer, keeper, store, members, changes }
+  return { applier, waiters, expirer, retention: keeper, store, members, changes }
 }
 
 describe('an entry', () => {
@@ -125,8 +125,8 @@ test('a snapshot answers the reads that it covers, and forgets the fate of what 
   waiters.addWrite(waiter)
   waiters.markProposed(1)
   waiters.addRead((refused) => heard.push(refused), 1000)
-  waiters.readReady(waiters.askReads(), 50)
-  applier.jumped({ index: 50, term: 3, stampMs: 0, membership: { voters: [ME], learners: [] } })
+  waiters.readReady(waiters.batchReads(), 50)
+  applier.onSnapshotInstalled({ index: 50, term: 3, stampMs: 0, membership: { voters: [ME], learners: [] } })
   waiters.flush()
   expect(heard).toEqual([undefined])
   expect(waiter.heard).toEqual([{ ok: false, condition: 'MUSTER_TIMEOUT_LEADER_LOST' }])

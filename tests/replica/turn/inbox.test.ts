@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { InstallSnapshot, Message } from '../../../src/raft/message.ts'
 import { memberId } from '../../../src/raft/types.ts'
-import { Inbox } from '../../../src/replica/turn/inbox.ts'
+import { ReplicaInbox } from '../../../src/replica/iteration/inbox.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 import { ME } from '../builders.ts'
 
@@ -14,7 +14,7 @@ const SNAPSHOT: InstallSnapshot = {
 }
 
 test('messages come out once, in order, and no more than fit', () => {
-  const inbox = new Inbox(2)
+  const inbox = new ReplicaInbox(2)
   const [first, second, third] = [1, 2, 3].map((term) => ({ ...MESSAGE, term }))
   expect(inbox.add([first as Message])).toBe(0)
   expect(inbox.add([second as Message, third as Message])).toBe(1)
@@ -23,20 +23,20 @@ test('messages come out once, in order, and no more than fit', () => {
 })
 
 test('ticks are counted until they are taken', () => {
-  const inbox = new Inbox(1)
+  const inbox = new ReplicaInbox(1)
   inbox.tick(1)
   inbox.tick(1)
   expect([inbox.takeTicks(), inbox.takeTicks()]).toEqual([2, 0])
 })
 
 test('one snapshot waits at a time, and whoever offered it hears once what became of it', () => {
-  const inbox = new Inbox(1)
+  const inbox = new ReplicaInbox(1)
   const staged = { generation: 2, store: new StateMachine() }
   const heard: boolean[] = []
   const offer = { message: SNAPSHOT, staged, done: (accepted: boolean) => void heard.push(accepted) }
   expect([inbox.addOffer(offer), inbox.addOffer(offer)]).toEqual([true, false])
-  inbox.settleOffer(true)
-  inbox.settleOffer(false)
+  inbox.resolveOffer(true)
+  inbox.resolveOffer(false)
   expect(heard).toEqual([true])
   expect(inbox.offer).toBeUndefined()
 })
@@ -44,5 +44,5 @@ test('one snapshot waits at a time, and whoever offered it hears once what becam
 test('rows that are not those of the offer are a mistake', () => {
   const message = { ...SNAPSHOT, snapshot: { ...SNAPSHOT.snapshot, index: 5 } }
   const staged = { generation: 2, store: new StateMachine() }
-  expect(() => new Inbox(1).addOffer({ message, staged, done: () => {} })).toThrow(/those of the offer/)
+  expect(() => new ReplicaInbox(1).addOffer({ message, staged, done: () => {} })).toThrow(/those of the offer/)
 })

@@ -1,14 +1,14 @@
 /** Ticks count the time that passed, also where a process gets little of the processor. */
 import { expect, test } from 'vitest'
-import { TurnTime, type TurnTimeParts } from '../../../src/replica/turn/turn-time.ts'
+import { IterationClock, type IterationClockParts } from '../../../src/replica/iteration/iteration-clock.ts'
 import { SILENT } from '../builders.ts'
 
 test('a call of the timer stands for the ticks that passed since the last one, up to half an election timeout', () => {
   let nowMs = 1000
-  const unused = {} as unknown as Pick<TurnTimeParts, 'raft' | 'leader'>
+  const unused = {} as unknown as Pick<IterationClockParts, 'raft' | 'leader'>
   const clock = { monotonicMs: () => nowMs, wallMs: () => 0 }
   // A tick is 20 ms.
-  const time = new TurnTime({ ...unused, clock, log: SILENT, awayMsMax: 1000, electionTicks: 50 })
+  const time = new IterationClock({ ...unused, clock, log: SILENT, electionTimeoutMs: 1000, electionTicks: 50 })
   const after = (ms: number): number => {
     nowMs += ms
     return time.ticksUntil(nowMs)

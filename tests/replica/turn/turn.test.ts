@@ -2,11 +2,11 @@
 import { describe, expect, test } from 'vitest'
 import type { Ready } from '../../../src/raft/ready.ts'
 import type { HardState } from '../../../src/raft/types.ts'
+import { type DiskWrite, DiskWriteBuilder } from '../../../src/replica/iteration/disk-write.ts'
 import { Checkpoints } from '../../../src/replica/saving/checkpoints.ts'
 import { Flusher } from '../../../src/replica/saving/flusher.ts'
 import { IndexSteps } from '../../../src/replica/saving/index-steps.ts'
 import { LogRetention } from '../../../src/replica/saving/log-retention.ts'
-import { type DiskWrite, TurnWriter } from '../../../src/replica/turn/turn.ts'
 import { batch, ME, makeEntry, makeReplica, setCommand } from '../builders.ts'
 
 const HARD: HardState = { term: 2, vote: ME, commitIndex: 1 }
@@ -22,7 +22,10 @@ function makeWriter() {
     heldIndex: Number.POSITIVE_INFINITY,
     compact: (index: number) => ({ index, term: 1, stampMs: 0, membership }),
   }
-  const writer = new TurnWriter({ raft, store, members, keeper, flusher, checkpoints, steps: new IndexSteps() }, 1)
+  const writer = new DiskWriteBuilder(
+    { raft, store, members, retention: keeper, flusher, checkpoints, steps: new IndexSteps() },
+    1,
+  )
   store.captureCheckpoint()
   const apply = (count: number): DiskWrite | undefined => {
     const committed = Array.from({ length: count }, (_, at) => makeEntry(store.appliedIndex + 1 + at, 1))
@@ -74,26 +77,26 @@ describe('the log', () => {
   test('is never trimmed beyond the last checkpoint that is on the disk', () => {
     const { apply, writer } = makeWriter()
     const first = apply(10)
-    expect([first?.facts, apply(5)?.facts]).toEqual([{}, {}])
-    first?.checkpoint?.ended(true)
+    expect([first?.metadata, apply(5)?.metadata]).toEqual([{}, {}])
+    first?.checkpoint?.onFinished(true)
     expect(writer.build(undefined)).toMatchObject({ facts: { logStart: { index: 11 } }, startsAnew: false, sync: true })
-    expect(apply(4)?.facts).toEqual({})
+    expect(apply(4)?.metadata).toEqual({})
   })
 
   test('stays when the checkpoint was damaged, and goes up to the whole one, whoever needs it', () => {
     const { apply, writer, raft } = makeWriter()
-    apply(10)?.checkpoint?.ended(false)
+    apply(10)?.checkpoint?.onFinished(false)
     const whole = apply(3)
-    expect([whole?.facts, whole?.checkpoint?.isFull]).toEqual([{}, true])
+    expect([whole?.metadata, whole?.checkpoint?.isFull]).toEqual([{}, true])
     raft.heldIndex = 2
-    whole?.checkpoint?.ended(true)
-    expect(writer.build(undefined)?.facts.logStart?.index).toBe(14)
+    whole?.checkpoint?.onFinished(true)
+    expect(writer.build(undefined)?.metadata.logStart?.index).toBe(14)
   })
 
   test('waits for a follower, though a checkpoint covers it', () => {
     const { apply, writer, raft } = makeWriter()
     raft.heldIndex = 4
-    apply(10)?.checkpoint?.ended(true)
-    expect(writer.build(undefined)?.facts.logStart?.index).toBe(4)
+    apply(10)?.checkpoint?.onFinished(true)
+    expect(writer.build(undefined)?.metadata.logStart?.index).toBe(4)
   })
 })

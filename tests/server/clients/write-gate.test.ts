@@ -1,7 +1,7 @@
 /** A burst of writes waits for its turn, and is refused only when the store is full. */
 import { expect, test } from 'vitest'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
-import { condition, type WriteAnswer } from '../../../src/replica/requests/waiters.ts'
+import { type ReplicaWriteResult, requestFailure } from '../../../src/replica/requests/waiters.ts'
 import { WriteGate } from '../../../src/server/clients/write-gate.ts'
 import { MemoryWatch } from '../../../src/server/health/memory.ts'
 import type { Command } from '../../../src/store/commands/command.ts'
@@ -15,7 +15,7 @@ const ROOMY = { admitWrite: () => true }
 function gated(heldBytesMax = 8192 * KIB) {
   const quiet = (): void => {}
   const rig = new StoreRig()
-  const waiting: [Command, (answer: WriteAnswer) => void][] = []
+  const waiting: [Command, (answer: ReplicaWriteResult) => void][] = []
   const world = { nowMs: 0, isStopped: false }
   const replica = {
     ...{
@@ -23,8 +23,8 @@ function gated(heldBytesMax = 8192 * KIB) {
       commitIndex: 0,
       alarms: new Alarms({ debug: quiet, info: quiet, warn: quiet, error: quiet }),
     },
-    write: (asked: Command, done: (answer: WriteAnswer) => void): void => {
-      if (world.isStopped) done(condition('MUSTER_STOPPED'))
+    write: (asked: Command, done: (answer: ReplicaWriteResult) => void): void => {
+      if (world.isStopped) done(requestFailure('MUSTER_STOPPED'))
       else waiting.push([asked, done])
     },
   }
@@ -46,9 +46,9 @@ function gated(heldBytesMax = 8192 * KIB) {
   const burst = (count: number, value = VALUE): void => {
     for (let at = 0; at < count; at += 1) write(command.set(`/${at}`, value))
   }
-  const answerAll = (answer?: WriteAnswer): void => {
+  const answerAll = (answer?: ReplicaWriteResult): void => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-      next[1](answer ?? (rig.apply(next[0]) as WriteAnswer))
+      next[1](answer ?? (rig.apply(next[0]) as ReplicaWriteResult))
     }
   }
   return { rig, world, waiting, answers, write, burst, answerAll }
@@ -97,7 +97,7 @@ test('writes that waited too long are not proposed any more', () => {
   const { world, answers, burst, answerAll } = gated()
   burst(100)
   world.nowMs = 7000
-  answerAll(condition('MUSTER_TIMEOUT'))
+  answerAll(requestFailure('MUSTER_TIMEOUT'))
   expect(answers).toEqual({ MUSTER_TIMEOUT: 16, MUSTER_NO_LEADER: 84 })
 })
 
@@ -105,13 +105,13 @@ test('a member that stops answers the longest line', () => {
   const { world, answers, burst, answerAll } = gated()
   burst(20_000, '')
   world.isStopped = true
-  answerAll(condition('MUSTER_STOPPED'))
+  answerAll(requestFailure('MUSTER_STOPPED'))
   expect(answers).toEqual({ MUSTER_STOPPED: 20_000 })
 })
 
 test.each(['memory', 'disk'])('a store without %s takes registrations, up to a reserve', (lacking) => {
   const rig = new StoreRig()
-  const write = (asked, done, hasRoom) => done(hasRoom ? rig.apply(asked) : condition('MUSTER_NO_SPACE'))
+  const write = (asked, done, hasRoom) => done(hasRoom ? rig.apply(asked) : requestFailure('MUSTER_NO_SPACE'))
   const memory = { reserve: () => (lacking === 'memory' ? 'refused' : 'reserved'), release() {} }
   const gate = new WriteGate({ replica: { store: rig.store, write }, memory, vitals: ROOMY })
   const takes = (path, value, ttl) => {

@@ -1,10 +1,10 @@
 /** Which changes of the members are refused before they are asked for (`--strict-reconfig-check`), and what is told of the others. */
 import { describe, expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
-import type { MemberAnswer } from '../../../src/replica/membership/member-changes.ts'
+import type { MemberChangeResult } from '../../../src/replica/membership/member-changes.ts'
 import type { MemberRequest } from '../../../src/replica/membership/member-entry.ts'
-import type { Members } from '../../../src/replica/membership/members.ts'
-import { condition } from '../../../src/replica/requests/waiters.ts'
+import type { ReplicaMembers } from '../../../src/replica/membership/members.ts'
+import { requestFailure } from '../../../src/replica/requests/waiters.ts'
 import { MemberChanges } from '../../../src/server/cluster/member-changes.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 
@@ -19,7 +19,7 @@ interface Setup {
   /** Ids of those that have no vote yet, though their names may be known. */
   readonly learners?: readonly string[]
   readonly isStrict?: boolean
-  readonly answer?: MemberAnswer
+  readonly answer?: MemberChangeResult
 }
 
 const ALLOW = (done) => done(undefined)
@@ -44,7 +44,7 @@ function makeChanges({ others, unstarted = [], learners = [], isStrict = true, a
           voters: [ME, ...Object.keys(others).map(memberId)].filter((id) => !learners.includes(id)),
           learners: learners.map(memberId),
         },
-      } as unknown as Members,
+      } as unknown as ReplicaMembers,
       changeMembers: (request, done) => {
         asked.push(request)
         done(answer)
@@ -158,7 +158,7 @@ test.each([
     { ok: false, reason: 'idNotFound' },
   ],
   [{ ok: false, refusal: 'lastVoter' }, FAILED],
-  [condition('MUSTER_TIMEOUT'), FAILED],
+  [requestFailure('MUSTER_TIMEOUT'), FAILED],
 ] as const)('what ends as %j is told as %j', (answer, told) => {
   const { changes, heard, hear } = makeChanges({ others: {}, answer })
   changes.update('a1', URLS, hear, ALLOW)
@@ -167,7 +167,7 @@ test.each([
 
 test.for([
   ['denied', { ok: false, reason: 'denied' }],
-  [condition('MUSTER_TIMEOUT'), FAILED],
+  [requestFailure('MUSTER_TIMEOUT'), FAILED],
 ] as const)('nothing is proposed if authorization ends in %j', ([refusal, told]) => {
   const { changes, asked, heard, hear } = makeChanges({ others: {} })
   changes.update('a1', URLS, hear, (done) => done(refusal))

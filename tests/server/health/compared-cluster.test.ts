@@ -4,7 +4,7 @@ import pino from 'pino'
 import { expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
-import type { MemberState } from '../../../src/replica/disk.ts'
+import type { StoredMemberState } from '../../../src/replica/disk.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import type { Member } from '../../../src/server/running.ts'
 import { startMember } from '../../../src/server/start/start-member.ts'
@@ -157,12 +157,12 @@ test('equal members raise no alarm, one whose disk was changed does, and its lea
 /** Gives a key another value on disk, in a checkpoint that is whole. */
 async function change(folder: string, path: string, value: string): Promise<void> {
   const disk = await Database.open(folder)
-  const { raft, store } = (await disk.load()) as MemberState
+  const { raft, store } = (await disk.load()) as StoredMemberState
   const cut = store.captureCheckpoint(true)
   const changes = Array.from(cut.changes, ([key, node]): NodeChange => {
     return [key, key === path && node !== undefined ? { ...node, value } : node]
   })
   const generation = await disk.stage(true).finish({ ...cut, changes, membership: raft.membership })
-  await disk.write({ facts: { generation } }, true)
+  await disk.write({ metadata: { generation } }, true)
   await disk.close()
 }

@@ -1,8 +1,8 @@
 /** When a member begins to serve clients. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import type { Condition } from '../../../src/replica/ports.ts'
+import type { RequestFailure } from '../../../src/replica/ports.ts'
 import type { Replica } from '../../../src/replica/replica.ts'
-import { condition } from '../../../src/replica/requests/waiters.ts'
+import { requestFailure } from '../../../src/replica/requests/waiters.ts'
 import { onceCaughtUp, onceVoting } from '../../../src/server/start/catch-up.ts'
 
 beforeEach(() => {
@@ -14,8 +14,8 @@ afterEach(() => {
 
 /** A replica that refuses every read at once until it is told otherwise. */
 function stub() {
-  const state = { asked: 0, refusal: condition('MUSTER_OVERLOADED') as Condition | undefined }
-  const quorumRead = (done: (refused: Condition | undefined) => void): void => {
+  const state = { asked: 0, refusal: requestFailure('MUSTER_OVERLOADED') as RequestFailure | undefined }
+  const quorumRead = (done: (refused: RequestFailure | undefined) => void): void => {
     state.asked++
     done(state.refusal)
   }

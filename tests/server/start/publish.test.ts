@@ -1,7 +1,7 @@
 /** A member makes its name and client URLs known, until the list says so. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { Replica } from '../../../src/replica/replica.ts'
-import { condition, type WriteAnswer } from '../../../src/replica/requests/waiters.ts'
+import { type ReplicaWriteResult, requestFailure } from '../../../src/replica/requests/waiters.ts'
 import { publishUntilKnown } from '../../../src/server/start/publish.ts'
 import type { Command } from '../../../src/store/commands/command.ts'
 
@@ -18,13 +18,13 @@ const ATTRIBUTES = { name: 'm1', clientUrls: ['http://127.0.0.1:1'] }
 function stub() {
   const asked: Command[] = []
   const listed = { name: '', clientURLs: [] as readonly string[] }
-  let answer: (answer: WriteAnswer) => void = () => {}
-  const write = (command: Command, done: (answer: WriteAnswer) => void): void => {
+  let answer: (answer: ReplicaWriteResult) => void = () => {}
+  const write = (command: Command, done: (answer: ReplicaWriteResult) => void): void => {
     asked.push(command)
     answer = done
   }
   const replica = { id: 'a1', write, store: { members: { get: () => listed } } } as unknown as Replica
-  return { asked, listed, replica, answer: (given: WriteAnswer) => answer(given) }
+  return { asked, listed, replica, answer: (given: ReplicaWriteResult) => answer(given) }
 }
 
 test('it writes what the list does not say yet, and again where the write met a condition', () => {
@@ -32,18 +32,18 @@ test('it writes what the list does not say yet, and again where the write met a 
   publishUntilKnown(replica, ATTRIBUTES)
   const wanted = { kind: 'putMember', id: 'a1', peerUrls: undefined, ...ATTRIBUTES }
   expect(asked).toEqual([wanted])
-  answer(condition('MUSTER_NO_LEADER'))
+  answer(requestFailure('MUSTER_NO_LEADER'))
   expect(asked).toHaveLength(1)
   vi.advanceTimersToNextTimer()
   expect(asked).toEqual([wanted, wanted])
-  answer({ ok: true } as WriteAnswer)
+  answer({ ok: true } as ReplicaWriteResult)
   expect(vi.getTimerCount()).toBe(0)
 })
 
 test('it writes nothing where the list says the same, also when a write whose fate was not known was made', () => {
   const { asked, listed, replica, answer } = stub()
   publishUntilKnown(replica, ATTRIBUTES)
-  answer(condition('MUSTER_TIMEOUT'))
+  answer(requestFailure('MUSTER_TIMEOUT'))
   listed.name = ATTRIBUTES.name
   listed.clientURLs = ATTRIBUTES.clientUrls
   vi.advanceTimersToNextTimer()
@@ -58,6 +58,6 @@ test('once it is cancelled it asks no more', () => {
   const { asked, replica, answer } = stub()
   const publishing = publishUntilKnown(replica, ATTRIBUTES)
   publishing.cancel()
-  answer(condition('MUSTER_NO_LEADER'))
+  answer(requestFailure('MUSTER_NO_LEADER'))
   expect([asked.length, vi.getTimerCount()]).toEqual([1, 0])
 })

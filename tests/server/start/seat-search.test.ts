@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
 import { lookAt } from '../../../src/peer/listing.ts'
 import { memberId } from '../../../src/raft/types.ts'
-import { applicationOf, enroll } from '../../../src/replica/admission/enroll.ts'
+import { enroll, savedJoinProgress } from '../../../src/replica/admission/enroll.ts'
 import { SeatSearch, startFlags } from '../../../src/server/start/seat-search.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -71,7 +71,7 @@ test('one that hangs counts as silent where another has answered, and so does on
   onTestFinished(() => member.close())
   const nonsense = await serve((_, response) => response.writeHead(503, { 'muster-applicant': '{"disk":1}' }).end())
   const { search } = await seeker(await freePort(), member.url)
-  const answers = await search.look([await serve(() => {}), nonsense, member.url])
+  const answers = await search.probe([await serve(() => {}), nonsense, member.url])
   expect(answers.map((answer) => 'silence' in answer)).toEqual([true, true, false])
 })
 
@@ -83,7 +83,7 @@ test('a founder that waits shows the disk that it has kept, until its signal end
     const answer = await lookAt(`http://127.0.0.1:${peer}`, undefined, 5000)
     return 'applicant' in answer && answer.applicant
   })
-  expect(applicationOf(disk)).toEqual({ disk: shown.disk })
+  expect(savedJoinProgress(disk)).toEqual({ disk: shown.disk })
   over.abort(new Error('enough'))
   await expect(waiting).rejects.toThrow('enough')
 })

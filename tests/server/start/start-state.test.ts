@@ -2,11 +2,11 @@
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { type Entry, EntryKind, type MemberId, type Membership } from '../../../src/raft/types.ts'
-import type { MemberState } from '../../../src/replica/disk.ts'
+import type { StoredMemberState } from '../../../src/replica/disk.ts'
 import { encodeMemberChange } from '../../../src/replica/membership/member-entry.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
 import { bootstrap } from '../../../src/replica/start/bootstrap.ts'
-import { joining } from '../../../src/replica/start/joining.ts'
+import { joiningState } from '../../../src/replica/start/joining.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
 import { startState } from '../../../src/server/start/start-state.ts'
@@ -58,7 +58,7 @@ async function diskAfter({ isRemoved = false, membership, unapplied }: Past): Pr
   return diskOf({ raft: { ...raft, hardState, logStart, membership: applied, entries }, store })
 }
 
-async function diskOf(state: MemberState): Promise<MemoryFiles> {
+async function diskOf(state: StoredMemberState): Promise<MemoryFiles> {
   const files = new MemoryFiles()
   const disk = await files.open()
   await disk.load()
@@ -134,7 +134,7 @@ test('one that is alone as far as it has applied, but not when its log is, is ma
 
 test('nothing is made of a member that joined and was never sent the data: there is nothing to keep', async () => {
   const { raft, store } = bootstrap([{ name: 'a', peerUrls: [URL_A] }], 'a', 'test', {})
-  const newcomer = joining('cafe', raft.identity.memberId, store.members.list(), {})
+  const newcomer = joiningState('cafe', raft.identity.memberId, store.members.list(), {})
   const disk = await diskOf(newcomer)
   await expect(start(disk, FORCE)).rejects.toMatchObject({ code: 'MUSTER_NOTHING_TO_KEEP' })
   expect((await start(disk)).store.appliedIndex).toBe(0)

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import type { Choice, FoundingRequest, Pledge, Standing } from '../../../src/peer/founding.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
-import { bind } from '../../../src/replica/admission/paxos.ts'
+import { promiseOrAccept } from '../../../src/replica/admission/paxos.ts'
 import { agree, farthest } from '../../../src/server/start/takeover-paxos.ts'
 
 const ATTEMPTS = 40
@@ -41,7 +41,7 @@ class Cluster {
 
   #tell(to: MemberId, request: FoundingRequest): Standing {
     const standing = this.standings.get(to) as Standing
-    const pledge: Pledge = bind(standing.pledge, request.ballot, request.choice)
+    const pledge: Pledge = promiseOrAccept(standing.pledge, request.ballot, request.choice)
     this.standings.set(to, { ...standing, pledge })
     return { ...standing, pledge }
   }

@@ -4,12 +4,12 @@
  * A write whose fate is unknown may stand in the log or not. "No leader" and "overloaded" promise that it does not, now and
  * for ever.
  */
-import type { ConditionCode } from '../../../src/replica/ports.ts'
+import type { RequestFailureCode } from '../../../src/replica/ports.ts'
 import type { Outcome } from '../../../src/store/commands/outcome.ts'
 import type { Applied, Checker, EndState, Write } from '../checker.ts'
 import { wrong } from '../failure.ts'
 
-const NEVER_APPLIED: readonly ConditionCode[] = ['MUSTER_NO_LEADER', 'MUSTER_OVERLOADED']
+const NEVER_APPLIED: readonly RequestFailureCode[] = ['MUSTER_NO_LEADER', 'MUSTER_OVERLOADED']
 
 export class AcknowledgedChecker implements Checker {
   readonly name = 'acknowledged'

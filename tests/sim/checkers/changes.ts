@@ -3,7 +3,7 @@
  * answers has applied, "refused" only for what somebody else did.
  */
 import type { MemberId } from '../../../src/raft/types.ts'
-import type { MemberAnswer } from '../../../src/replica/membership/member-changes.ts'
+import type { MemberChangeResult } from '../../../src/replica/membership/member-changes.ts'
 import type { MemberRequest } from '../../../src/replica/membership/member-entry.ts'
 import type { StoredMemberList } from '../../../src/store/tree/members.ts'
 import { wrong } from '../failure.ts'
@@ -11,7 +11,7 @@ import { wrong } from '../failure.ts'
 /** A change that somebody asked for. */
 export interface AskedChange {
   readonly request: MemberRequest
-  answer: MemberAnswer | undefined
+  answer: MemberChangeResult | undefined
 }
 
 export class ChangesChecker {
@@ -23,7 +23,7 @@ export class ChangesChecker {
     return asked
   }
 
-  answered(asked: AskedChange, answer: MemberAnswer, members: StoredMemberList): void {
+  answered(asked: AskedChange, answer: MemberChangeResult, members: StoredMemberList): void {
     const { request } = asked
     const what = `the change ${JSON.stringify(request)}`
     if (asked.answer !== undefined) throw wrong(`${what} was answered twice`)

@@ -6,7 +6,7 @@
  */
 import type { RaftStatus } from '../../../src/raft/raft.ts'
 import { EntryKind } from '../../../src/raft/types.ts'
-import type { DiskWrite } from '../../../src/replica/turn/turn.ts'
+import type { DiskWrite } from '../../../src/replica/iteration/disk-write.ts'
 import type { Applied, Checker, TurnView, WatchedMember } from '../checker.ts'
 import { wrong } from '../failure.ts'
 import { DRIFT_MAX } from '../settings.ts'

@@ -7,7 +7,7 @@
 import type { Message } from '../../../src/raft/message.ts'
 import type { RaftStatus } from '../../../src/raft/raft.ts'
 import type { MemberId } from '../../../src/raft/types.ts'
-import type { DiskWrite } from '../../../src/replica/turn/turn.ts'
+import type { DiskWrite } from '../../../src/replica/iteration/disk-write.ts'
 import type { StateMachine } from '../../../src/store/state-machine.ts'
 import type { Checker, TurnView, WatchedMember } from '../checker.ts'
 import { wrong } from '../failure.ts'

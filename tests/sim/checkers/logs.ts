@@ -5,7 +5,7 @@
  * always name the same entry behind the same term.
  */
 import type { Entry } from '../../../src/raft/types.ts'
-import type { DiskWrite } from '../../../src/replica/turn/turn.ts'
+import type { DiskWrite } from '../../../src/replica/iteration/disk-write.ts'
 import type { StateMachine } from '../../../src/store/state-machine.ts'
 import type { Checker, TurnView, WatchedMember } from '../checker.ts'
 import { wrong } from '../failure.ts'

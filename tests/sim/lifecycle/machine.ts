@@ -6,12 +6,17 @@
  */
 import type { Storage } from '../../../src/disk/storage.ts'
 import { isMember } from '../../../src/raft/membership.ts'
-import type { Applicant } from '../../../src/replica/admission/charter.ts'
-import { enroll, type Past, type StartFlags, seekerOf } from '../../../src/replica/admission/enroll.ts'
-import { type SeekPorts, seek } from '../../../src/replica/admission/seek.ts'
-import type { Answer, SeatAnswer } from '../../../src/replica/admission/seeker.ts'
+import type { BootstrapStatus } from '../../../src/replica/admission/bootstrap-config.ts'
+import { enroll, joiningMemberOf, type LostMemberInfo, type StartFlags } from '../../../src/replica/admission/enroll.ts'
+import { type JoinLoopPorts, runJoinLoop } from '../../../src/replica/admission/join-loop.ts'
+import type { JoinResponse, PeerProbeResult } from '../../../src/replica/admission/types.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
-import { type ForceFlags, forcedFacts, isForced, refound } from '../../../src/replica/start/force-new-cluster.ts'
+import {
+  type ForceFlags,
+  forcedClusterMetadata,
+  isForced,
+  toSingleMemberCluster,
+} from '../../../src/replica/start/force-new-cluster.ts'
 import type { StartState } from '../../../src/server/start/start-state.ts'
 import { SurvivingCopy } from '../checkers/surviving-copy.ts'
 import { SimDisk } from '../disk.ts'
@@ -28,7 +33,7 @@ export class Machine {
   url: string
   disk: SimDisk
   /** `cluster.json`. */
-  past: Past | undefined
+  past: LostMemberInfo | undefined
   isDamaged = false
   /** They stay until the operator takes them away. */
   force: ForceFlags = { forceNewCluster: false, forceNewClusterFrom: '' }
@@ -38,7 +43,7 @@ export class Machine {
   isSound = false
   readonly #site: Site
   #process: SimProcess | undefined
-  #applicant: Applicant | undefined
+  #applicant: BootstrapStatus | undefined
   #lives = 0
   #moves = 0
 
@@ -113,7 +118,12 @@ export class Machine {
     if (this.isDamaged) {
       if (!flags.mayRejoin) return 'its data are damaged'
       const damaged = { holds: 'damaged', past } as const
-      const found = await seek(seekerOf(flags, damaged), { disk: ports.randomId() }, async () => {}, ports)
+      const found = await runJoinLoop(
+        joiningMemberOf(flags, damaged),
+        { disk: ports.randomId() },
+        async () => {},
+        ports,
+      )
       if (found.kind === 'refuse') return found.code
       this.isDamaged = false
       hadData = true
@@ -130,22 +140,22 @@ export class Machine {
     if (!process.isOver) this.copy.found(this.name, store)
     const { memberId } = raft.identity
     if (store.members.isRemoved(memberId) && !isMember(raft.membership, memberId)) return 'it was removed'
-    if (isForced(this.force, raft.identity.clusterId, disk.facts)) {
-      const alone = refound(raft, store, flags.peerUrls, this.#site.timeline.nowMs)
-      const facts = forcedFacts(this.force, memberId, ports.randomId)
+    if (isForced(this.force, raft.identity.clusterId, disk.metadata)) {
+      const alone = toSingleMemberCluster(raft, store, flags.peerUrls, this.#site.timeline.nowMs)
+      const facts = forcedClusterMetadata(this.force, memberId, ports.randomId)
       await saveState(disk, { raft: alone, store }, facts)
       return { raft: alone, store, disk, roster: facts.roster }
     }
-    const { roster } = disk.facts
+    const { roster } = disk.metadata
     if (roster !== undefined) return { raft, store, disk, roster }
     const found = await enroll(disk, flags, { holds: 'backup', restored: { raft, store } }, options, ports)
     return found.kind === 'refuse' ? found.code : { ...found, disk }
   }
 
-  #ports(process: SimProcess): SeekPorts {
+  #ports(process: SimProcess): JoinLoopPorts {
     const site = this.#site
     const pause = (ms: number): Promise<void> => new Promise((resolve) => process.after(ms, resolve))
-    const lookAt = async (url: string): Promise<Answer> => {
+    const lookAt = async (url: string): Promise<PeerProbeResult> => {
       await pause(site.delayMs())
       const other = site.reach(this, url)
       const listing = other?.running?.listing()
@@ -155,16 +165,16 @@ export class Machine {
       return listing ? { url, listing } : applicant ? { url, applicant } : { url, silence: `no answer from ${url}` }
     }
     return {
-      look: (urls) => Promise.all(urls.map(lookAt)),
-      request: async ({ url, wish }) => {
+      probe: (urls) => Promise.all(urls.map(lookAt)),
+      request: async ({ url, joinRequest }) => {
         await pause(site.delayMs())
-        const lost: SeatAnswer = { kind: 'notNow', reason: `no answer from ${url}` }
-        const giving = site.reach(this, url)?.running?.giveSeat(wish) ?? lost
+        const lost: JoinResponse = { kind: 'notNow', reason: `no answer from ${url}` }
+        const giving = site.reach(this, url)?.running?.giveSeat(joinRequest) ?? lost
         const answer = await Promise.race([giving, pause(REQUEST_MS_MAX).then(() => lost)])
         await pause(site.delayMs())
         return site.random.chance(0.1) ? lost : answer
       },
-      show: async (applicant) => {
+      publishStatus: async (applicant) => {
         if (!process.isOver) this.#applicant = applicant
       },
       pause: (ms) => pause(ms * TIME_SCALE),

@@ -8,8 +8,8 @@ import { checkGreeting, greetingHeaders, type Membership } from '../../../src/pe
 import type { InstallSnapshot, Message } from '../../../src/raft/message.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
 import type { StartFlags } from '../../../src/replica/admission/enroll.ts'
-import { giveSeat } from '../../../src/replica/admission/seats.ts'
-import type { ClusterListing, SeatAnswer, SeatWish } from '../../../src/replica/admission/seeker.ts'
+import { handleJoinRequest } from '../../../src/replica/admission/join-handler.ts'
+import type { ClusterListing, JoinRequest, JoinResponse } from '../../../src/replica/admission/types.ts'
 import { Driver } from '../../../src/replica/driver.ts'
 import { Replica } from '../../../src/replica/replica.ts'
 import { Handshakes } from '../../../src/server/cluster/handshakes.ts'
@@ -78,7 +78,7 @@ export class Running {
       clock: new SimMachineClock(site.timeline, 1).newProcess(0),
       firstSeq: life * SEQS_PER_LIFE + 1,
       wake: driver.wake,
-      later: driver.later,
+      scheduleCommitBroadcast: driver.scheduleCommitBroadcast,
       rolledBack: (id) => id === identity.memberId && process.next(() => machine.lose('damage')),
     })
     this.#greetings = new Handshakes(identity, configOf(flags), () => this.replica)
@@ -91,7 +91,7 @@ export class Running {
 
   /** Names the cluster whose data it holds. */
   get founding(): string {
-    return this.replica.members.roster.data.founding
+    return this.replica.members.bindings.data.founding
   }
 
   get votes(): boolean {
@@ -100,14 +100,14 @@ export class Running {
 
   listing(): ClusterListing {
     const members = this.replica.store.members.list().map((member) => ({ ...member, id: memberId(member.id) }))
-    return { clusterId: this.clusterId, members, roster: this.replica.members.roster.data }
+    return { clusterId: this.clusterId, members, roster: this.replica.members.bindings.data }
   }
 
-  async giveSeat(wish: SeatWish): Promise<SeatAnswer> {
+  async giveSeat(wish: JoinRequest): Promise<JoinResponse> {
     if (wish.clusterId !== this.clusterId) return { kind: 'notNow', reason: 'another cluster' }
     const { site, machine } = this.#parts
     const isConnected = (id: MemberId): boolean => this.#stream(id) !== undefined
-    return giveSeat({ replica: this.replica, isConnected, log: site.logOf(machine.name) }, wish)
+    return handleJoinRequest({ replica: this.replica, isConnected, log: site.logOf(machine.name) }, wish)
   }
 
   end(): void {
@@ -123,7 +123,7 @@ export class Running {
       founding: this.founding,
       members: store.members.list(),
     }
-    if (!members.isServed(id)) machine.exit('it was removed')
+    if (!members.receivesLog(id)) machine.exit('it was removed')
     const isGreeting = ++this.#rounds % GREET_EVERY === 0
     for (const [other, urls] of new Map([...this.#guests, ...this.#remotes])) {
       if (process.isOver) return
@@ -166,8 +166,8 @@ export class Running {
     const { identity, objectionTo, greeted } = other.#greetings
     const membership: Membership = {
       ...{ objectionTo, greeted },
-      isMember: (one) => members.isServed(one),
-      isRemoved: (one) => store.members.isRemoved(one) && !members.isServed(one),
+      isMember: (one) => members.receivesLog(one),
+      isRemoved: (one) => store.members.isRemoved(one) && !members.receivesLog(one),
     }
     const greeting = checkGreeting(greetingHeaders(this.#greetings.identity, id), identity, membership)
     if ('from' in greeting && greeting.guestUrls !== undefined) other.#guests.set(greeting.from, greeting.guestUrls)
@@ -187,7 +187,7 @@ export class Running {
   #isLinked(other: Running): boolean {
     const { site, machine } = this.#parts
     const { members, store } = other.replica
-    const isLetGo = store.members.isRemoved(this.replica.id) && !members.isServed(this.replica.id)
+    const isLetGo = store.members.isRemoved(this.replica.id) && !members.receivesLog(this.replica.id)
     return !other.#parts.process.isOver && !isLetGo && site.isLinked(machine, other.#parts.machine)
   }
 

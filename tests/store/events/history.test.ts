@@ -14,7 +14,7 @@ function oldest(rig: StoreRig): number {
 }
 
 async function indexesOnDisk(disk: SavedStore): Promise<number[]> {
-  const { blocks, release } = (await disk.storage).holdHistory()
+  const { blocks, release } = (await disk.storage).pinHistory()
   release()
   const runs = blocks.flatMap((block) => block.runs)
   return runs.flatMap(([first, last]) => Array.from({ length: last - first + 1 }, (_, at) => first + at))

@@ -1,6 +1,6 @@
 /** Between a purge and the checkpoint that rewrites the past, no reader sees what was purged. */
 import { expect, test } from 'vitest'
-import { readPast } from '../../../src/replica/requests/past.ts'
+import { readPastEvents } from '../../../src/replica/requests/past-events.ts'
 import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
 import { sendState } from '../../../src/store/saving/snapshot.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
@@ -23,7 +23,7 @@ test('events in memory and on the disk are left out for people and for snapshots
     readBefore: async (before) => onDisk.filter(({ index }) => index < before),
     release() {},
   }
-  const past = await Array.fromAsync(readPast(store, { holdHistory: () => history }, Number.POSITIVE_INFINITY))
+  const past = await Array.fromAsync(readPastEvents(store, { pinHistory: () => history }, Number.POSITIVE_INFINITY))
   expect(past.flat().map(({ node }) => node.value)).toEqual(['later', 'neighbour'])
   const snapshot = Buffer.concat(await Array.fromAsync(sendState(store.captureImage(), history, async () => {})))
   expect(['SECRET', 'present', 'ann'].map((text) => snapshot.includes(text))).toEqual([false, true, true])

@@ -1,28 +1,27 @@
 /**
- * Members that contradict this one about what is committed, in words for the operator.
- *
- * Owns: the alarm, and its end. Leaves to the core what each of the two members does (`raft/log-conflict.ts`).
+ * Raises and clears `MUSTER_LOGS_DIFFER`, which explains to the operator that members disagree about committed entries.
+ * `raft/log-conflict.ts` detects and handles the conflict.
  */
 import type { LogConflict } from '../../raft/raft.ts'
 import type { StoredMemberList } from '../../store/tree/members.ts'
 import type { Alarms } from './alarms.ts'
 
-export class Contradictions {
+export class LogConflictAlarm {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>
   readonly #members: Pick<StoredMemberList, 'get'>
-  #noted: LogConflict | undefined
+  #current: LogConflict | undefined
 
   constructor(alarms: Pick<Alarms, 'raise' | 'clear'>, members: Pick<StoredMemberList, 'get'>) {
     this.#alarms = alarms
     this.#members = members
   }
 
-  /** Once a tick: what the core knows. */
-  note(found: LogConflict | undefined): void {
-    if (found === this.#noted) return
-    this.#noted = found
-    if (found === undefined) this.#alarms.clear('MUSTER_LOGS_DIFFER')
-    else this.#alarms.raise('MUSTER_LOGS_DIFFER', this.#explain(found))
+  /** Called every tick with the conflict that the Raft core reports, if any. */
+  update(conflict: LogConflict | undefined): void {
+    if (conflict === this.#current) return
+    this.#current = conflict
+    if (conflict === undefined) this.#alarms.clear('MUSTER_LOGS_DIFFER')
+    else this.#alarms.raise('MUSTER_LOGS_DIFFER', this.#explain(conflict))
   }
 
   #explain({ kind, member, term, index }: LogConflict): string {

@@ -1,8 +1,6 @@
 /**
- * Messages on their way out.
- *
- * Owns: that an offer of a snapshot starts its transfer instead of travelling like other messages, and the count of what is
- * sent. Leaves to `replica.ts` when which messages may leave.
+ * Passes outgoing messages to the transport, and counts them. An `installSnapshot` message starts a snapshot transfer instead of going on
+ * the message stream.
  */
 import type { Message } from '../../raft/message.ts'
 import type { ReplicaStats } from '../health/stats.ts'

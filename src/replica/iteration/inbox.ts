@@ -1,34 +1,31 @@
 /**
- * What arrived since the last turn: messages of peers, ticks, a snapshot that was staged.
- *
- * Owns: the bound on messages, and that whoever offered a snapshot hears once what became of it. Leaves to `replica.ts` the
- * order in which the core gets it all.
+ * Queues the input that arrived since the last iteration: peer messages, ticks and a staged snapshot.
  */
 import assert from 'node:assert'
 import type { InstallSnapshot, Message } from '../../raft/message.ts'
 import type { Term } from '../../raft/types.ts'
-import type { Staged } from '../parts.ts'
+import type { StagedSnapshot } from '../parts.ts'
 
-/** A staged snapshot on its way into the core. */
-export interface Offer {
+/** A staged snapshot that waits to be passed to the core. */
+export interface SnapshotOffer {
   readonly message: InstallSnapshot
-  readonly staged: Staged
-  /** Hears whether the core took it. */
+  readonly staged: StagedSnapshot
+  /** Called once with whether the core accepted it. */
   readonly done: (accepted: boolean) => void
 }
 
-export class Inbox {
+export class ReplicaInbox {
   readonly #messagesMax: number
   #messages: Message[] = []
   #ticks = 0
-  #offer: Offer | undefined
+  #offer: SnapshotOffer | undefined
 
-  /** @param messagesMax messages that may wait for a turn. More are dropped: raft sends again, but for proposals. */
+  /** @param messagesMax Messages that may wait for an iteration. More are dropped, and Raft resends all but proposals. */
   constructor(messagesMax: number) {
     this.#messagesMax = messagesMax
   }
 
-  /** Returns how many found it full and were dropped. */
+  /** Queues messages. Returns how many were dropped because the queue was full. */
   add(messages: readonly Message[]): number {
     let dropped = 0
     for (const message of messages) {
@@ -38,14 +35,14 @@ export class Inbox {
     return dropped
   }
 
-  /** All messages, in the order in which they came; none are left. */
+  /** Removes and returns all messages, in order of arrival. */
   take(): readonly Message[] {
     const messages = this.#messages
     if (messages.length > 0) this.#messages = []
     return messages
   }
 
-  /** Those that `isWanted` picks, in order. The others wait on. */
+  /** Removes and returns the messages that match `isWanted`, in order. The others stay queued. */
   takeSome(isWanted: (message: Message) => boolean): readonly Message[] {
     const messages = this.take()
     if (messages.every(isWanted)) return messages
@@ -53,12 +50,12 @@ export class Inbox {
     return messages.filter(isWanted)
   }
 
-  /** Whether somebody has begun a later term. A pre-vote only asks about one. */
-  hasLaterThan(term: Term): boolean {
+  /** Whether a queued message shows that a later term has begun. Pre-votes do not count, since they begin no term. */
+  hasTermAfter(term: Term): boolean {
     return this.#messages.some((message) => message.term > term && !message.kind.startsWith('preVote'))
   }
 
-  /** Those that wait. */
+  /** The number of pending ticks. */
   get ticks(): number {
     return this.#ticks
   }
@@ -67,28 +64,28 @@ export class Inbox {
     this.#ticks += ticks
   }
 
-  /** Units of logical time since the last call, but for `kept` of them. */
+  /** Removes and returns the pending ticks, except for `kept` of them. */
   takeTicks(kept = 0): number {
     const ticks = Math.max(0, this.#ticks - kept)
     this.#ticks -= ticks
     return ticks
   }
 
-  /** The snapshot that waits for a turn. */
-  get offer(): Offer | undefined {
+  /** The snapshot that waits for the next iteration. */
+  get offer(): SnapshotOffer | undefined {
     return this.#offer
   }
 
-  /** Takes a staged snapshot, one at a time. Returns whether there was room. */
-  addOffer(offer: Offer): boolean {
+  /** Queues a staged snapshot. Returns false if another is already waiting. */
+  addOffer(offer: SnapshotOffer): boolean {
     assert.equal(offer.message.snapshot.index, offer.staged.store.appliedIndex, 'staged rows are those of the offer')
     if (this.#offer !== undefined) return false
     this.#offer = offer
     return true
   }
 
-  /** Tells whoever offered a snapshot what became of it, if one waits. */
-  settleOffer(accepted: boolean): void {
+  /** Reports the result of the waiting snapshot offer, if there is one. */
+  resolveOffer(accepted: boolean): void {
     const offer = this.#offer
     if (offer === undefined) return
     this.#offer = undefined

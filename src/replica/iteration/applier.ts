@@ -1,9 +1,7 @@
 /**
- * Committed entries, applied to the store.
+ * Applies committed entries to the store: verifies their checksums, and passes the outcomes to the waiting clients.
  *
- * Owns: the check that what was proposed is what is applied, the match of entries with waiting clients, and the notice
- * that a term begins. Applying may not fail: an entry that cannot be applied ends the process. Leaves to `members.ts` what
- * membership entries do.
+ * An entry that cannot be applied ends the process. `members.ts` applies membership entries.
  */
 import assert from 'node:assert'
 import { crc32 } from 'node:zlib'
@@ -12,20 +10,20 @@ import { type Entry, EntryKind, type MemberId, type SnapshotMeta, type Term } fr
 import { decodeCommand } from '../../store/commands/command-codec.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import type { Expirer } from '../leader/expirer.ts'
-import type { MemberChanges } from '../membership/member-changes.ts'
-import type { Members } from '../membership/members.ts'
-import type { Waiters } from '../requests/waiters.ts'
+import type { MemberChangeQueue } from '../membership/member-changes.ts'
+import type { ReplicaMembers } from '../membership/members.ts'
+import type { RequestWaiters } from '../requests/waiters.ts'
 import type { IndexSteps } from '../saving/index-steps.ts'
 import type { LogRetention } from '../saving/log-retention.ts'
 
 export interface ApplierParts {
   readonly id: MemberId
-  readonly waiters: Waiters
+  readonly waiters: RequestWaiters
   readonly expirer: Expirer
-  readonly keeper: LogRetention
+  readonly retention: LogRetention
   readonly steps: IndexSteps
-  readonly members: Pick<Members, 'apply'>
-  readonly changes: Pick<MemberChanges, 'applied' | 'jumped'>
+  readonly members: Pick<ReplicaMembers, 'apply'>
+  readonly changes: Pick<MemberChangeQueue, 'applied' | 'onSnapshotInstalled'>
   /** Term of the last entry applied before this process began. */
   readonly appliedTerm: Term
 }
@@ -39,8 +37,8 @@ export class Applier {
     this.#appliedTerm = parts.appliedTerm
   }
 
-  /** Applies what the core has decided, and lets the reads go on that waited for it. */
-  take({ committed, reads, readsDropped }: EarlyReady, store: StateMachine): void {
+  /** Applies the committed entries of a batch, and completes the reads that waited for them. */
+  processBatch({ committed, reads, readsDropped }: EarlyReady, store: StateMachine): void {
     const { waiters } = this.#parts
     this.apply(committed, store)
     for (const read of reads) waiters.readReady(read.context, read.index)
@@ -50,27 +48,27 @@ export class Applier {
 
   /** Applies in order. Outcomes of this member's own requests wait in `waiters` for the next flush. */
   apply(entries: readonly Entry[], store: StateMachine): void {
-    const { waiters, keeper, steps } = this.#parts
+    const { waiters, retention, steps } = this.#parts
     for (const entry of entries) {
       if (entry.term > this.#appliedTerm) {
         this.#appliedTerm = entry.term
-        waiters.termBegins(entry.term)
+        waiters.onNewTerm(entry.term)
       }
       const { storeIndex } = store
       this.#applyOne(entry, store)
-      steps.note(entry.index, storeIndex, store.storeIndex)
-      keeper.applied(entry)
+      steps.record(entry.index, storeIndex, store.storeIndex)
+      retention.applied(entry)
     }
     const last = entries.at(-1)
     if (last !== undefined) waiters.applied(last.index)
   }
 
-  /** A snapshot took the place of everything up to and including its index. */
-  jumped(snapshot: SnapshotMeta): void {
+  /** Called when a snapshot has replaced all entries up to and including its index. */
+  onSnapshotInstalled(snapshot: SnapshotMeta): void {
     const { waiters, changes } = this.#parts
     this.#appliedTerm = Math.max(this.#appliedTerm, snapshot.term)
-    waiters.jumped(snapshot.term)
-    changes.jumped()
+    waiters.onSnapshotInstalled(snapshot.term)
+    changes.onSnapshotInstalled()
     waiters.applied(snapshot.index)
   }
 
@@ -82,14 +80,14 @@ export class Applier {
     if (crc32(entry.data) !== entry.checksum) {
       assert.fail(`entry ${entry.index} is not what was proposed: its checksum does not match; replace this member`)
     }
-    const own = entry.origin === this.#parts.id
+    const isOwn = entry.origin === this.#parts.id
     if (entry.kind === EntryKind.membership) {
-      const refusal = this.#parts.members.apply(entry)
-      if (own) this.#parts.changes.applied(entry.seq, refusal)
+      const rejection = this.#parts.members.apply(entry)
+      if (isOwn) this.#parts.changes.applied(entry.seq, rejection)
       return
     }
     const outcome = store.apply(entry, decodeCommand(entry.data))
-    if (!own) return
+    if (!isOwn) return
     this.#parts.expirer.applied(entry.seq)
     const waiter = this.#parts.waiters.find(entry.seq)
     if (waiter === undefined) return
