@@ -44,7 +44,7 @@ export function getInstances(context: SiteContext): Promise<Values> {
   return replay(context, [shuffled(KEYS).map((key) => reading(context.site, 'fetch', key))])
 }
 
-/** The fast path leaves a request with an `Origin` to fastify. */
+/** The fast path leaves a request with an `StateOrigin` to fastify. */
 export function getRouted(context: SiteContext): Promise<Values> {
   const { site } = context
   const exchanges = shuffled(KEYS)

@@ -59,7 +59,7 @@ export async function serve(keepCompiledCode: () => void): Promise<void> {
   const { start } = await import('../../src/server/server.ts')
   // Whoever waits for `READY=1` gives up after a time of its own, and is asked for more while a long start goes on.
   const running = await start(config, output.log, (sentence) => {
-    serviceManager?.tell(`STATUS=${sentence}\nEXTEND_TIMEOUT_USEC=${PROGRESS_MS_MAX * 1000}`)
+    serviceManager?.notify(`STATUS=${sentence}\nEXTEND_TIMEOUT_USEC=${PROGRESS_MS_MAX * 1000}`)
   }).catch(fail)
   started = running
   void running.finished.then((fatal) => (fatal === undefined ? end(0) : fail(fatal)))
@@ -69,7 +69,7 @@ export async function serve(keepCompiledCode: () => void): Promise<void> {
   keepPausesShort()
   const description = printable(running.describe())
   process.stdout.write(`musterd is ready: ${description}\n`)
-  serviceManager?.tell(`READY=1\nSTATUS=${description}`)
+  serviceManager?.notify(`READY=1\nSTATUS=${description}`)
 }
 
 /** Ends the process where the words ask for help or are wrong. */
@@ -114,7 +114,7 @@ function stop(signal: NodeJS.Signals): void {
   }
   stoppingSinceMs = nowMs
   output.log.info({ signal }, 'stopping')
-  serviceManager?.tell('STOPPING=1\nSTATUS=stopping')
+  serviceManager?.notify('STOPPING=1\nSTATUS=stopping')
   if (started === undefined) {
     void end(0)
     return

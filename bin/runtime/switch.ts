@@ -10,7 +10,7 @@
 import { accessSync, chmodSync, constants, existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import process from 'node:process'
-import { tooOld } from '../../src/platform/node-version.ts'
+import { tooOldMessage } from '../../src/platform/node-version.ts'
 import { findPackageFolder } from '../../src/platform/package-version.ts'
 import { userCacheFolder } from '../loading/cache-folders.ts'
 import { fetchRelease, isUsable } from './fetch.ts'
@@ -34,7 +34,7 @@ export async function switchRuntime(name: string): Promise<never> {
     if (process.platform !== 'win32') process.execve?.(node, [node, ...args], process.env)
     return await relay(node, args)
   } catch (error) {
-    say(`${tooOld()}, and no other could be set up: ${(error as Error).message}`)
+    say(`${tooOldMessage()}, and no other could be set up: ${(error as Error).message}`)
     say('install a newer Node.js, or use the archive or the Debian package, which include one (docs/install.md)')
     process.exit(1)
   }
@@ -57,7 +57,7 @@ function provideRuntime(root: string, say: (text: string) => void): string {
     throw new Error(`cannot write to ${homes.join(' or ')}; run this command once as the user who installed it`)
   }
   for (const release of releases) {
-    say(`${tooOld()}: fetching Node.js ${release.version} with npm, which is needed once`)
+    say(`${tooOldMessage()}: fetching Node.js ${release.version} with npm, which is needed once`)
     const target = pathIn(home, release.version)
     if (fetchRelease(release, target)) return target
   }

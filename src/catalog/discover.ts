@@ -9,8 +9,8 @@
  */
 
 import type { Keys } from '../client/keys/keys.ts'
-import { Alarm } from '../platform/alarm.ts'
 import { pause } from '../platform/backoff.ts'
+import { Sleeper } from '../platform/sleeper.ts'
 import { FollowedDirectory } from './followed-directory.ts'
 import { instancesIn, type LookOptions, placeOf, type ServicePlace, type Values } from './instance-list.ts'
 import { LateRecords } from './late-records.ts'
@@ -75,7 +75,7 @@ export async function* discover(
   const place = placeOf(name, look)
   const over = new AbortController()
   const both = signal === undefined ? over.signal : AbortSignal.any([signal, over.signal])
-  const alarm = new Alarm()
+  const alarm = new Sleeper()
   const late = new LateRecords(client, place.records ?? '')
   const sides = [place.directory, ...(place.records === undefined ? [] : [place.records])].map(
     (directory) => new Side(client, directory, both, alarm),
@@ -121,9 +121,9 @@ class Side extends FollowedDirectory {
   failure: unknown
   readonly done: Promise<void>
 
-  constructor(client: Keys, directory: string, signal: AbortSignal, alarm: Alarm) {
+  constructor(client: Keys, directory: string, signal: AbortSignal, alarm: Sleeper) {
     super(directory)
-    const poke = (): void => alarm.poke()
+    const poke = (): void => alarm.wake()
     const end = (failure: unknown): void => {
       this.failure = failure
       this.isOver = true

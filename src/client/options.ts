@@ -5,8 +5,8 @@
  */
 
 import type { Duplex } from 'node:stream'
-import { TIMER_MS_MAX } from '../platform/alarm.ts'
 import type { Log } from '../platform/logger.ts'
+import { TIMER_MS_MAX } from '../platform/sleeper.ts'
 import type { ConnectionGuard } from './failover/own-cluster.ts'
 import { readConnection } from './transport/connection-file.ts'
 import { type ClientLogin, type ClientTls, Credentials } from './transport/credentials.ts'

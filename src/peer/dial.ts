@@ -8,7 +8,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { Client, type Dispatcher } from 'undici'
-import { hostNames } from '../platform/host-names.ts'
+import { dnsCache } from '../platform/dns-cache.ts'
 import { verifyingOptions } from '../platform/tls-trust.ts'
 import type { MemberId } from '../raft/types.ts'
 import { PeerError } from './errors.ts'
@@ -89,7 +89,7 @@ export function dial(options: DialOptions, done: (answer: DialAnswer) => void): 
       handler,
     )
   }
-  hostNames
+  dnsCache
     .prepare(url, timeoutMs)
     .then(connect)
     .catch((error: Error) => finish({ error: connectError(url, error, tls) }))
@@ -114,7 +114,7 @@ export function openClient(
     maxResponseSize: answerBytesMax,
     connect: {
       ...(url.startsWith('https:') ? verifyingOptions(tls?.connectOptions()) : {}),
-      lookup: hostNames.lookup,
+      lookup: dnsCache.lookup,
       timeout: connectMsMax,
       allowH2: false,
     },

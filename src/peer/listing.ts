@@ -7,7 +7,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http'
 import * as v from 'valibot'
-import { hostNames, LookupPending } from '../platform/host-names.ts'
+import { dnsCache, LookupPending } from '../platform/dns-cache.ts'
 import { parseWith, tryParseJson } from '../platform/schema.ts'
 import type { ClusterListing, PeerProbeResult } from '../replica/admission/types.ts'
 import { APPLICANT_HEADER, parseApplicant } from './applicant.ts'
@@ -31,7 +31,7 @@ export async function lookAt(
   over?: AbortSignal,
 ): Promise<PeerProbeResult> {
   try {
-    await hostNames.prepare(url, timeoutMs)
+    await dnsCache.prepare(url, timeoutMs)
     const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(over === undefined ? [] : [over])])
     const { status, headers, text } = await callPeer(url, tls, { method: 'GET', path: '/members', signal })
     if (status === 200) return { url, listing: readListing(url, headers, text) }

@@ -7,7 +7,7 @@
  * A *round* tries each URL once, beginning with the one that answered last. Rounds follow each other with back-off; only
  * the round after the end of a settled stream starts at once.
  */
-import { doubledMs } from '../platform/backoff.ts'
+import { exponentialDelayMs } from '../platform/backoff.ts'
 import type { Message, Propose } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Frame, FrameEncoder } from './codec.ts'
@@ -287,7 +287,7 @@ export class Remote {
   #waitForRound(): void {
     const { limits, random } = this.#options
     this.#failedRounds++
-    const fullMs = doubledMs(this.#failedRounds, limits.backoffMsMax, limits.backoffMsMin)
+    const fullMs = exponentialDelayMs(this.#failedRounds, limits.backoffMsMax, limits.backoffMsMin)
     this.#timer = setTimeout(
       () => {
         this.#timer = undefined

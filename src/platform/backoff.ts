@@ -1,8 +1,8 @@
-/** Waiting before a retry: for how long, and a pause that a signal ends early without leaving a timer behind. */
+/** Exponential backoff for retries, and an abortable sleep that leaves no timer behind. */
 
 const BACKOFF_MS_MIN = 100
 
-/** Resolves after so many milliseconds, or when one of the signals aborts. Never rejects. */
+/** Resolves after `ms`, or when one of the signals aborts. Never rejects. */
 export function pause(ms: number, ...signals: readonly (AbortSignal | undefined)[]): Promise<void> {
   return new Promise((resolve) => {
     if (signals.some((signal) => signal?.aborted === true)) {
@@ -20,11 +20,11 @@ export function pause(ms: number, ...signals: readonly (AbortSignal | undefined)
 }
 
 /** `minMs` after the first failure, twice as long after each further one, and never more than `maxMs`. */
-export function doubledMs(failures: number, maxMs: number, minMs: number): number {
+export function exponentialDelayMs(failures: number, maxMs: number, minMs: number): number {
   return Math.min(maxMs, minMs * 2 ** Math.min(failures - 1, 30))
 }
 
-/** The same, shortened by up to a half at random, so that those who failed together do not retry together. */
+/** `exponentialDelayMs` with random jitter of up to half, so that clients that failed together do not retry together. */
 export function backoffMs(failures: number, maxMs: number, minMs = BACKOFF_MS_MIN): number {
-  return doubledMs(failures, maxMs, minMs) * (0.5 + Math.random() / 2)
+  return exponentialDelayMs(failures, maxMs, minMs) * (0.5 + Math.random() / 2)
 }

@@ -1,21 +1,22 @@
 /**
- * What tells one cluster from another, and how a server shows it.
+ * The ids that distinguish one cluster from another, and the HTTP headers that carry them.
  *
- * A cluster id is computed from flags, so two clusters that are started from one manifest have the same. Only random ids tell such twins apart.
+ * A cluster id is computed from flags, so two clusters that are started from one manifest have the same id. Only random ids can distinguish
+ * them.
  */
 
-export const FOUNDING_HEADER = 'X-Muster-Founding'
+export const INCARNATION_HEADER = 'X-Muster-Founding'
 
 export interface ClusterIdentity {
-  /** Empty: the server does not say, as etcd 0.4. */
+  /** Empty if the server does not report one, as with etcd 0.4. */
   readonly clusterId: string
-  /** The random id of the cluster's founding. Missing on etcd, and on a cluster that was taken over from etcd. */
+  /** The cluster incarnation: a random id chosen at bootstrap. Missing on etcd, and on a cluster that was taken over from etcd. */
   readonly founding?: string | undefined
-  /** Random ids of data directories, by member id. They decide where either side has no founding. */
+  /** The random ids of the data directories, by member id. They are compared if either side has no incarnation id. */
   readonly disks?: Readonly<Record<string, string>> | undefined
 }
 
-/** What only one of the two shows does not count: a cluster is upgraded one member at a time. */
+/** An id that only one side reports is ignored, because a cluster is upgraded one member at a time. */
 export function isSameCluster(a: ClusterIdentity, b: ClusterIdentity): boolean {
   if (a.clusterId !== b.clusterId) return false
   if (a.founding && b.founding) return a.founding === b.founding
@@ -23,8 +24,8 @@ export function isSameCluster(a: ClusterIdentity, b: ClusterIdentity): boolean {
   return Object.entries(a.disks ?? {}).every(([member, disk]) => disk === (b.disks?.[member] ?? disk))
 }
 
-/** @param headers of a response, with names in lower case. */
-export function identityIn(headers: Readonly<Record<string, unknown>>): ClusterIdentity {
+/** @param headers A response's headers, with names in lower case. */
+export function parseIdentityHeaders(headers: Readonly<Record<string, unknown>>): ClusterIdentity {
   const disks = headers['x-muster-disks']
   return {
     clusterId: String(headers['x-etcd-cluster-id'] ?? ''),
@@ -33,10 +34,10 @@ export function identityIn(headers: Readonly<Record<string, unknown>>): ClusterI
   }
 }
 
-/** The reverse of `identityIn`, as flat pairs. */
+/** The reverse of `parseIdentityHeaders`, as a flat list of names and values. */
 export function identityHeaders({ clusterId, founding, disks }: ClusterIdentity): readonly string[] {
   const pairs = ['X-Etcd-Cluster-Id', clusterId]
-  if (founding) pairs.push(FOUNDING_HEADER, founding)
+  if (founding) pairs.push(INCARNATION_HEADER, founding)
   if (disks !== undefined) pairs.push('X-Muster-Disks', new URLSearchParams(disks).toString())
   return pairs
 }

@@ -1,6 +1,6 @@
-/** The shape that most of our errors share: a stable code for programs, and one sentence for the user. `docs/errors.md` lists the codes. */
+/** The base class of most muster errors: a stable code for programs, and one sentence for the user. `docs/errors.md` lists the codes. */
 
-/** A folder extends it with its own name and codes, so that `instanceof` tells where an error comes from. */
+/** Each module extends this with its own name and codes, so that `instanceof` shows where an error comes from. */
 export abstract class CodedError<Code extends string> extends Error {
   readonly code: Code
 
@@ -10,7 +10,7 @@ export abstract class CodedError<Code extends string> extends Error {
   }
 }
 
-/** Of anything that was thrown. */
+/** The message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }

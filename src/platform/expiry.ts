@@ -2,22 +2,22 @@
 
 export const DAY_MS = 86_400_000
 
-/** Wall times. */
+/** Wall-clock times. */
 export interface Lifetime {
   readonly fromMs: number
   readonly toMs: number
 }
 
 /**
- * A fifth of the lifetime before its end, since cert-manager and Vault renew when a third is left. A month is enough for what lasts a
- * year. What lasts much longer is a CA, which takes time to replace, and gets a twentieth.
+ * The time from which to warn: when a fifth of the lifetime is left, since cert-manager and Vault renew when a third is left. The period is
+ * capped at a month, but is at least a twentieth of the lifetime, because a very long-lived certificate is a CA and takes time to replace.
  */
 export function warningFromMs({ fromMs, toMs }: Lifetime): number {
   const lifeMs = toMs - fromMs
   return toMs - Math.max(Math.min(lifeMs / 5, 30 * DAY_MS), lifeMs / 20)
 }
 
-/** A token for a day or less is somebody's login, and is meant to expire. */
+/** A token that lasts a day or less is a user's login, and is meant to expire. */
 export function isTokenExpiring(life: Lifetime, nowMs: number): boolean {
   return life.toMs - life.fromMs > DAY_MS && warningFromMs(life) <= nowMs && nowMs < life.toMs
 }

@@ -1,6 +1,6 @@
-/** The size of a JSON text before it is parsed: three bytes, `{},`, become sixty in the heap, and nothing can stop `JSON.parse`. */
+/** Measures a JSON text before it is parsed. The three bytes `{},` take sixty on the heap, and `JSON.parse` cannot be interrupted. */
 
-/** Counted by the punctuation outside of strings. */
+/** Counts the punctuation outside of strings. */
 export function measureJson(text: string): { readonly values: number; readonly maps: number; readonly depth: number } {
   const size = { values: 0, maps: 0, depth: 0 }
   let open = 0

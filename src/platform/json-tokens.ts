@@ -1,7 +1,7 @@
-/** The tokens of a JSON text. `JSON.parse` takes twenty times the memory of a text of tiny values, so they are counted before it runs. */
+/** A JSON tokenizer, for counting tokens before parsing. For a text of tiny values, `JSON.parse` needs twenty times its size in memory. */
 import { endOfString } from './json-size.ts'
 
-/** Without commas and colons. Behind the last one they are empty. */
+/** Skips commas and colons. After the last token, `next` returns an empty string. */
 export class JsonTokens {
   line = 1
   readonly #text: string
@@ -11,8 +11,8 @@ export class JsonTokens {
     this.#text = text
   }
 
-  /** Whether more than so many are left. It reads no further than it takes to know. */
-  exceed(countMax: number): boolean {
+  /** Whether more than `countMax` tokens are left. Stops reading as soon as that is known. */
+  hasMoreThan(countMax: number): boolean {
     if (this.#text.length <= countMax) return false
     for (let count = 1; this.next() !== ''; count += 1) if (count > countMax) return true
     return false

@@ -1,36 +1,36 @@
 /**
- * Lines on their way to a file descriptor, without ever holding up whoever wrote them.
+ * Writes log lines to a file descriptor through a bounded buffer, without ever blocking the caller.
  *
- * Owns: the queue, its bound, and knowing when all is written. pino's own destination does not wait, when it is flushed, for a
- * write that is under way, and so may lose the last lines of a process. Those are the ones that matter.
+ * pino's own destination does not wait for a write in flight when it is flushed. So it may lose the last lines of a process, which matter
+ * most.
  */
 import { write } from 'node:fs'
 
-/** Characters that may wait for a slow reader. Further lines are lost and counted: the store goes on. */
-const WAITING_MAX = 1024 * 1024
-/** A descriptor that takes nothing now is asked again after so long. Milliseconds. */
+/** The most characters that are buffered for a slow reader. Further lines are dropped and counted, so that the store keeps running. */
+const BUFFERED_CHARS_MAX = 1024 * 1024
+/** The delay before retrying a write that failed with EAGAIN. */
 const RETRY_MS = 20
-/** How long a flush waits for a reader that does not read. Milliseconds. */
+/** How long a flush waits for a stalled reader. */
 const FLUSH_MS_MAX = 500
 
 export class LogWriter {
   readonly #descriptor: number
-  #waiting = ''
+  #buffer = ''
   #writing = false
   #lost = 0
-  readonly #idle: (() => void)[] = []
+  readonly #idleCallbacks: (() => void)[] = []
 
   constructor(descriptor: number) {
     this.#descriptor = descriptor
   }
 
-  /** Takes a line, with its line feed. */
+  /** Queues a line, including its line feed. */
   write(line: string): void {
-    if (this.#waiting.length + line.length > WAITING_MAX) {
+    if (this.#buffer.length + line.length > BUFFERED_CHARS_MAX) {
       this.#lost += 1
       return
     }
-    this.#waiting += line
+    this.#buffer += line
     if (!this.#writing) this.#writeNext()
   }
 
@@ -39,7 +39,7 @@ export class LogWriter {
     if (!this.#writing) return Promise.resolve(true)
     return new Promise((done) => {
       const timer = setTimeout(() => done(false), FLUSH_MS_MAX)
-      this.#idle.push(() => {
+      this.#idleCallbacks.push(() => {
         clearTimeout(timer)
         done(true)
       })
@@ -47,14 +47,14 @@ export class LogWriter {
   }
 
   #writeNext(): void {
-    this.#writing = this.#waiting !== ''
+    this.#writing = this.#buffer !== ''
     if (!this.#writing) {
-      for (const done of this.#idle.splice(0)) done()
+      for (const done of this.#idleCallbacks.splice(0)) done()
       return
     }
     const text =
-      this.#lost === 0 ? this.#waiting : `${this.#waiting}${this.#lost} log lines were lost: nobody read them\n`
-    this.#waiting = ''
+      this.#lost === 0 ? this.#buffer : `${this.#buffer}${this.#lost} log lines were lost: nobody read them\n`
+    this.#buffer = ''
     this.#lost = 0
     this.#send(Buffer.from(text))
   }
@@ -62,7 +62,7 @@ export class LogWriter {
   #send(bytes: Buffer): void {
     write(this.#descriptor, bytes, (error, written) => {
       if (error?.code === 'EAGAIN') setTimeout(() => this.#send(bytes), RETRY_MS)
-      // Any other error means that nobody will ever read these lines: there is nobody to tell.
+      // Any other error means that the log has no reader, so there is nowhere to report it.
       else if (error === null && written < bytes.length) this.#send(bytes.subarray(written))
       else this.#writeNext()
     })

@@ -1,7 +1,7 @@
 /**
- * The log of a process: levels, and the two forms of a line.
+ * Creates the process's pino logger, with pretty and JSON output.
  *
- * Owns: the pino instance, the pretty form, the JSON line of a process that ends, and that text of others stays text everywhere. Leaves to others: getting lines out (`log-writer.ts`), what is worth a line.
+ * Control characters in untrusted text are escaped in both formats. `log-writer.ts` writes the lines.
  */
 import pino from 'pino'
 import { LogWriter } from './log-writer.ts'
@@ -11,8 +11,8 @@ const COLOURS: Readonly<Record<number, string>> = { 20: '90', 30: '36', 40: '33'
 /** Fields that the pretty form shows in another way, or not at all. */
 const HIDDEN_FIELDS: ReadonlySet<string> = new Set(['level', 'time', 'pid', 'hostname', 'msg'])
 
-/** What a process gets after its last flush to set its exit status. */
-const LAST_STEPS_MS = 500
+/** The time that a process gets after its last flush to set its exit status. */
+const EXIT_GRACE_MS = 500
 
 export interface LogOptions {
   readonly level: string
@@ -23,19 +23,19 @@ export interface LogOptions {
   readonly colours: boolean
 }
 
-/** A log, and a way to have everything written before the process ends. */
+/** A logger, and a way to flush it before the process ends. */
 export interface ProcessLog {
   readonly log: pino.Logger
-  /** Puts text between the lines as it is. */
+  /** Writes raw text between the log lines. */
   write(text: string): void
-  /** Resolves when all lines are written, or with false when their reader has had time enough. */
+  /** Resolves when all lines are written, or with false after a timeout. */
   flush(): Promise<boolean>
 }
 
 export function createLog({ level, format, descriptor, colours }: LogOptions): ProcessLog {
   const writer = new LogWriter(descriptor)
   const pretty = { write: (line: string) => writer.write(prettyLine(line, colours)) }
-  // JSON escapes most of it already, and takes the rest in the same form.
+  // JSON already escapes most control characters, and the rest are escaped in the same syntax.
   const json = { write: (line: string) => writer.write(printableLines(line)) }
   return {
     log: pino({ level }, format === 'json' ? json : pretty),
@@ -44,7 +44,7 @@ export function createLog({ level, format, descriptor, colours }: LogOptions): P
   }
 }
 
-/** Why a process ends, as one JSON line like those before it, with its line feed. */
+/** Formats the reason why a process ends as one JSON log line, including its line feed. */
 export function fatalLine(message: string, fields: object): string {
   let line = ''
   const keep = (text: string): void => {
@@ -67,7 +67,7 @@ export function prettyLine(json: string, colours: boolean): string {
   return `${time} ${painted} ${printable(String(record['msg'] ?? ''))}${fields.join('')}\n`
 }
 
-/** Bare when that is unambiguous; an error by its stack when it has one, since that is what one looks for. */
+/** Formats a value without quotes if that is unambiguous. An error is shown as its stack, if it has one. */
 function fieldText(value: unknown): string {
   if (typeof value === 'object' && value !== null && 'stack' in value) return printableStack(String(value.stack))
   const isBare = typeof value === 'string' && /^[^\s"=]+$/.test(value)
@@ -75,12 +75,12 @@ function fieldText(value: unknown): string {
 }
 
 /**
- * For a process that is about to end, and whose last flush has failed. Node.js waits for a write to a full pipe even in `process.exit`. Only
- * becoming another program ends that write and keeps the exit status.
+ * Makes the process exit after its last flush has failed. Node.js waits for a write to a full pipe even in `process.exit`. Only an exec of
+ * another program ends that write and keeps the exit status.
  */
 export function endWithoutLog(): void {
   process.once('exit', (status) => {
     process.execve?.(process.execPath, [process.execPath, '-e', `process.exit(${status})`], {})
   })
-  setTimeout(() => process.exit(), LAST_STEPS_MS).unref()
+  setTimeout(() => process.exit(), EXIT_GRACE_MS).unref()
 }

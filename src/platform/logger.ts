@@ -1,4 +1,4 @@
-/** What a part needs of a logger. pino's fits. */
+/** The logger interface that modules depend on. A pino logger satisfies it. */
 export interface Log {
   debug(fields: object, message: string): void
   info(fields: object, message: string): void

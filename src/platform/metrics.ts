@@ -1,14 +1,14 @@
 /**
- * What a member counts and measures, in Prometheus text form.
+ * A member's Prometheus registry and request metrics.
  *
- * Owns: the registry, and the names (those of etcd where they mean the same). Leaves to others: counting.
+ * Metrics have etcd's names where they have the same meaning.
  */
 import { Counter, collectDefaultMetrics, exponentialBuckets, Gauge, Histogram, Registry } from 'prom-client'
 
 /** Values, each with its labels. */
 type LabelledValues<Label extends string> = Iterable<readonly [Readonly<Record<Label, string>>, number]>
 
-/** How many requests were answered, and how long those took that were answered with what they asked for. */
+/** The number of completed reads and writes. `timed` counts the successful ones, and `ms` is their total latency. */
 export interface RequestCounts {
   readonly reads: number
   readonly writes: number
@@ -41,7 +41,7 @@ export class RequestMeter {
     'Writes that were refused, or whose outcome is unknown.',
   )
 
-  /** A request was answered with what it asked for, `ms` after it was read. */
+  /** Records a request that succeeded `ms` after it was read. */
   succeeded(method: string, ms: number): void {
     this.#count(method)
     this.#counts.timed += 1
@@ -54,7 +54,7 @@ export class RequestMeter {
     this.#failed.inc({ method, code })
   }
 
-  /** All of them so far. */
+  /** The totals so far. */
   counts(): RequestCounts {
     return { ...this.#counts }
   }
@@ -69,14 +69,14 @@ export class RequestMeter {
   }
 }
 
-/** Alerts written for etcd use both names. Here a write waits only for the log, so both show that wait. */
-const SYNC_HELPS = {
+/** Alerts written for etcd use both names. In muster a write waits only for the log, so both report that latency. */
+const SYNC_HELP_TEXTS = {
   etcd_disk_wal_fsync_duration_seconds: 'Latency of appending to the write-ahead log, including fsync.',
   etcd_disk_backend_commit_duration_seconds:
     'The same as etcd_disk_wal_fsync_duration_seconds: a write waits only for the log.',
 }
 
-/** Which directories whoever scrapes may read. Undefined: nobody has logged in. */
+/** Whether the scraping user may read a directory. Undefined if the scraper has not logged in. */
 export type MayRead = ((directory: string) => boolean) | undefined
 
 /** The metrics of one member. */
@@ -84,25 +84,25 @@ export class Metrics {
   /** Requests of the key space. */
   readonly requests = new RequestMeter()
   readonly #registry = new Registry()
-  readonly #syncs = Object.entries(SYNC_HELPS).map(
+  readonly #syncs = Object.entries(SYNC_HELP_TEXTS).map(
     ([name, help]) =>
       new Histogram({ name, help, buckets: exponentialBuckets(0.001, 2, 14), registers: [this.requests.registry] }),
   )
-  readonly #byReader: ((metrics: Metrics, mayRead: MayRead) => void)[] = []
+  readonly #perScrapeRegistrations: ((metrics: Metrics, mayRead: MayRead) => void)[] = []
 
-  /** @param of Whether the process itself is measured, too. That never ends, so a process does it once. */
+  /** @param ofProcess Whether to collect process metrics too. That cannot be stopped, so a process should do it only once. */
   constructor({ ofProcess = true }: { readonly ofProcess?: boolean } = {}) {
     if (!ofProcess) return
-    // The delay of the loop is looked at every 50 ms: at the default of 10 ms that alone is a fifth of an idle member's CPU.
+    // Sample the event loop delay every 50 ms. At the default of 10 ms, sampling alone is a fifth of an idle member's CPU.
     collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: 50 })
   }
 
-  /** A value that is read when somebody scrapes. */
+  /** Registers a gauge that is read on each scrape. */
   gauge(name: string, help: string, read: () => number | Promise<number>): void {
     this.labelledGauge(name, help, [], async () => [[{}, await read()]])
   }
 
-  /** A count that only grows and is read when somebody scrapes. */
+  /** Registers a counter that is read on each scrape. */
   counter(name: string, help: string, read: () => number): void {
     new Counter({
       name,
@@ -115,7 +115,7 @@ export class Metrics {
     })
   }
 
-  /** Values by labels; `read` gives them, each with its labels. */
+  /** Registers a gauge with labels. `read` returns each value with its labels. */
   labelledGauge<Label extends string>(
     name: string,
     help: string,
@@ -135,17 +135,17 @@ export class Metrics {
     })
   }
 
-  /** A write was on the disk `ms` after it was handed over. */
-  synced(ms: number): void {
+  /** Records that a write took `ms` to reach the disk. */
+  observeSync(ms: number): void {
     for (const histogram of this.#syncs) histogram.observe(ms / 1000)
   }
 
-  /** A histogram that its owner keeps. */
+  /** Registers a histogram that the caller updates. */
   add(histogram: Histogram): void {
     this.#registry.registerMetric(histogram)
   }
 
-  /** A count by one label; `read` gives its values with their counts. */
+  /** Registers a counter with one label. `read` returns each label value with its count. */
   labelledCounter(name: string, help: string, label: string, read: () => Iterable<readonly [string, number]>): void {
     new Counter({
       name,
@@ -159,15 +159,15 @@ export class Metrics {
     })
   }
 
-  /** Metrics that depend on who asks. They are registered anew for each scrape. */
-  byReader(register: (metrics: Metrics, mayRead: MayRead) => void): void {
-    this.#byReader.push(register)
+  /** Adds metrics that depend on the scraper's permissions. They are registered again for each scrape. */
+  registerPerScrape(register: (metrics: Metrics, mayRead: MayRead) => void): void {
+    this.#perScrapeRegistrations.push(register)
   }
 
-  /** Everything in Prometheus text form 0.0.4. */
+  /** All metrics in the Prometheus text format 0.0.4. */
   async text(mayRead?: MayRead): Promise<string> {
     const own = new Metrics({ ofProcess: false })
-    for (const register of this.#byReader) register(own, mayRead)
+    for (const register of this.#perScrapeRegistrations) register(own, mayRead)
     return Registry.merge([this.#registry, own.#registry, this.requests.registry]).metrics()
   }
 }

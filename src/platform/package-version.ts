@@ -1,7 +1,5 @@
 /**
- * Which package this is: its version, as `--version` prints it, and its folder.
- *
- * Owns: finding `package.json` from the sources as well as from `dist/`.
+ * Finds this package's folder and its version, as `--version` prints it. Works from the sources as well as from `dist/`.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -13,16 +11,16 @@ export function findPackageFolder(from = dirname(fileURLToPath(import.meta.url))
   return dirname(from) === from ? undefined : findPackageFolder(dirname(from))
 }
 
-/** Where this package is; the current folder when its description was not shipped with it. */
+/** This package's folder, or the current folder if `package.json` was not shipped. */
 export function packageFolder(): string {
   return findPackageFolder() ?? '.'
 }
 
-/** For example `2.0.0`; `unknown` when the package's description was not shipped with it. */
+/** For example `2.0.0`, or `unknown` if `package.json` was not shipped. */
 export function packageVersion(): string {
   const path = join(packageFolder(), 'package.json')
   if (!existsSync(path)) return 'unknown'
-  const description: unknown = JSON.parse(readFileSync(path, 'utf8'))
-  const version = (description as { readonly version?: unknown }).version
+  const manifest: unknown = JSON.parse(readFileSync(path, 'utf8'))
+  const version = (manifest as { readonly version?: unknown }).version
   return typeof version === 'string' ? version : 'unknown'
 }

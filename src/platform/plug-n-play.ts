@@ -1,4 +1,7 @@
-/** Yarn's Plug'n'Play replaces the file functions of Node.js with its own, which have no fsync. Whoever needs that asks here first. */
+/**
+ * Yarn's Plug'n'Play replaces the file functions of Node.js with its own, which have no fsync. Code that needs fsync calls this check
+ * first.
+ */
 import process from 'node:process'
 import { CodedError } from './coded-error.ts'
 

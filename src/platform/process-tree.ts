@@ -1,107 +1,116 @@
 /**
- * A command with all that it has started, such as a script and the server behind it.
+ * Signals a command and all its descendants, such as a script and the server that it starts, and waits until they have exited.
  *
- * Owns: whom a signal goes to, and waiting until all are gone. The command stays in our process group, so that it keeps the terminal and
- * dies with us when that group is killed. Its descendants are looked up in /proc. Without /proc only a group of its own can be reached.
+ * The command stays in this process's group, so that it keeps the terminal and dies when that group is killed. Its descendants are found
+ * through /proc. Without /proc, they can be reached only if the command has its own process group.
  */
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { basename } from 'node:path'
 import process from 'node:process'
-import { setTimeout as rest } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { isatty } from 'node:tty'
 
-/** Nothing tells of the end of a process that is not our child. So often it is looked for. Milliseconds. */
-const LOOK_MS = 25
-/** After SIGKILL. One that we may not signal, or that hangs in the kernel, is left behind then. Milliseconds. */
-const KILLED_MS_MAX = 1_000
+/** There is no notification when a process that is not our child exits, so it is polled. */
+const POLL_INTERVAL_MS = 25
+/** How long to wait after SIGKILL. A process that cannot be signalled, or that hangs in the kernel, is then left behind. */
+const KILL_WAIT_MS_MAX = 1_000
 
-/** For new processes, before a signal goes out. */
-const LOOKS_MAX = 10
+/** The most scans for new processes before a signal is sent. */
+const SCANS_MAX = 10
 
-const ENDING: ReadonlySet<NodeJS.Signals> = new Set(['SIGTERM', 'SIGINT', 'SIGKILL'])
+const STOP_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGTERM', 'SIGINT', 'SIGKILL'])
 
-interface Running {
+interface ProcessInfo {
   readonly pid: number
   readonly parent: number
   readonly group: number
-  /** Tells it from a later process with the same id. */
+  /** Distinguishes the process from a later one with the same pid. */
   readonly startedAt: string
 }
 
-/** What `spawn` has to be given as `detached`. */
-export function getsOwnGroup(): boolean {
+/** The value to pass to `spawn` as `detached`. */
+export function needsOwnGroup(): boolean {
   return !hasProc() && !isatty(0)
 }
 
 export class ProcessTree {
   readonly #pid: number
   readonly #isGroup: boolean
-  /** Descendants that were found at any time: once their parent has ended, nothing leads to them. */
+  /** All descendants found so far, with their start times. Once their parent has exited, they could not be found again. */
   readonly #known = new Map<number, string>()
   readonly #trustsHandlers: boolean
   #isEnding = false
-  /** The last stop signal, while some processes are left to a parent that got it. */
+  /** The last stop signal, and the processes whose parents are expected to forward it. */
   #delegated: { readonly signal: NodeJS.Signals; readonly parents: Map<number, number> } | undefined
 
-  /** @param trustsHandlers Any process that handles a stop signal stops its own children. Otherwise only muster is trusted with that. */
+  /**
+   * @param trustsHandlers Assume that any process that handles a stop signal stops its own children. Otherwise that is assumed only of
+   * muster.
+   */
   constructor(pid: number, isGroup: boolean, trustsHandlers = false) {
     this.#trustsHandlers = trustsHandlers
     this.#pid = pid
     this.#isGroup = isGroup
-    const first = isGroup ? undefined : describe(String(pid))
+    const first = isGroup ? undefined : readProcessInfo(String(pid))
     if (first !== undefined) this.#known.set(pid, first.startedAt)
   }
 
-  /** Whether it was told to end. */
+  /** Whether a stop signal has been sent. */
   get isEnding(): boolean {
     return this.#isEnding
   }
 
-  /** As `end` for a signal that means that, and as `tell` for others. */
+  /** Calls `end` for a stop signal, and `notify` for any other. */
   signal(signal: NodeJS.Signals): void {
-    if (ENDING.has(signal)) this.end(signal)
-    else this.tell(signal)
+    if (STOP_SIGNALS.has(signal)) this.end(signal)
+    else this.notify(signal)
   }
 
-  /** Somebody else has told it to end. */
+  /** Records that a stop signal was sent by another process. */
   expectEnd(): void {
     this.#isEnding = true
   }
 
-  /** Sees to it that all of it gets the signal once. @throws Error when we may not. */
+  /** Makes sure that every process in the tree gets the signal once. @throws Error if permission is denied. */
   end(signal: NodeJS.Signals): void {
     this.#isEnding = true
-    if (this.#isGroup && this.#delegate(this.#running() ?? [], signal).size === 0) {
+    if (this.#isGroup && this.#delegate(this.#listProcesses() ?? [], signal).size === 0) {
       send(-this.#pid, signal)
       return
     }
-    const held = new Set<number>()
+    const frozen = new Set<number>()
     try {
-      sendToEach(this.#holdStill(signal, held), signal)
+      sendToEach(this.#freeze(signal, frozen), signal)
     } finally {
-      for (const pid of held) trySend(pid, 'SIGCONT')
+      for (const pid of frozen) trySend(pid, 'SIGCONT')
     }
   }
 
-  /** Stops those that the signal will end at once: what they start between our look and their end could not be found again. @returns whom to signal. */
-  #holdStill(signal: NodeJS.Signals, held: Set<number>): readonly number[] {
-    for (let looks = 1; ; looks += 1) {
-      const all = this.#running()
+  /**
+   * Suspends the processes that the signal will kill immediately. Otherwise a child that they start between the scan and their exit could
+   * not be found. @returns the pids to signal.
+   */
+  #freeze(signal: NodeJS.Signals, frozen: Set<number>): readonly number[] {
+    for (let scans = 1; ; scans += 1) {
+      const all = this.#listProcesses()
       const delegated = this.#delegate(all ?? [], signal)
       const pids = all?.map(({ pid }) => pid).filter((pid) => !delegated.has(pid))
-      const moving = pids?.filter((pid) => !held.has(pid) && !handles(pid, signal)) ?? []
-      if (moving.length === 0 || looks === LOOKS_MAX) return pids ?? [this.#pid]
-      for (const pid of moving) {
-        held.add(pid)
+      const unfrozen = pids?.filter((pid) => !frozen.has(pid) && !handles(pid, signal)) ?? []
+      if (unfrozen.length === 0 || scans === SCANS_MAX) return pids ?? [this.#pid]
+      for (const pid of unfrozen) {
+        frozen.add(pid)
         trySend(pid, 'SIGSTOP')
       }
     }
   }
 
-  /** A second signal makes many servers drop their requests. @returns those that will get it from an ancestor, each with its parent. */
-  #delegate(all: readonly Running[], signal: NodeJS.Signals): ReadonlyMap<number, number> {
+  /**
+   * Finds the processes that will get the signal from an ancestor, since a second signal makes many servers drop their requests. @returns
+   * their pids, each with its parent.
+   */
+  #delegate(all: readonly ProcessInfo[], signal: NodeJS.Signals): ReadonlyMap<number, number> {
     const parents = new Map<number, number>()
     const trusted = new Set(all.filter(({ pid }) => handles(pid, signal) && (this.#trustsHandlers || isMuster(pid))))
     for (const { pid } of trusted) {
@@ -114,41 +123,41 @@ export class ProcessTree {
     return parents
   }
 
-  /** A script with a trap may end without stopping its server. */
+  /** A script with a trap may exit without stopping its server. */
   #signalOrphans(): void {
     if (this.#delegated === undefined || this.#delegated.parents.size === 0) return
     const { signal, parents } = this.#delegated
-    for (const { pid, parent } of this.#running() ?? []) {
+    for (const { pid, parent } of this.#listProcesses() ?? []) {
       if (parents.get(pid) !== parent && parents.delete(pid)) trySend(pid, signal)
     }
   }
 
   /**
-   * Sends a signal that is a message, such as "reload". It passes over a script that would only die of it, to what that has started. It does
-   * not go to the workers of a server that handles it: they would take it for something else.
+   * Sends a signal that is a notification, such as "reload". A script that does not handle it, and would die, is skipped in favour of its
+   * descendants. The workers of a server that handles it are not signalled, since they would interpret it differently.
    *
-   * @throws Error when we may not.
+   * @throws Error if permission is denied.
    */
-  tell(signal: NodeJS.Signals): void {
-    const all = this.#running() ?? []
+  notify(signal: NodeJS.Signals): void {
+    const all = this.#listProcesses() ?? []
     const listeners = (pid: number): number[] => {
       const children = all.filter(({ parent }) => parent === pid)
-      const behind = handles(pid, signal) ? [] : children.flatMap((child) => listeners(child.pid))
-      const handling = behind.filter((one) => handles(one, signal))
+      const descendants = handles(pid, signal) ? [] : children.flatMap((child) => listeners(child.pid))
+      const handling = descendants.filter((one) => handles(one, signal))
       return handling.length > 0 ? handling : [pid]
     }
     sendToEach(listeners(this.#pid), signal)
   }
 
-  /** Resolves when nothing of it is left. What still runs after so long is killed. */
-  async gone(waitMs: number): Promise<void> {
+  /** Resolves when all processes have exited. Those that still run after `waitMs` are killed. */
+  async waitForExit(waitMs: number): Promise<void> {
     if (await this.#isGoneWithin(waitMs)) return
     try {
       this.end('SIGKILL')
     } catch {
       return
     }
-    await this.#isGoneWithin(KILLED_MS_MAX)
+    await this.#isGoneWithin(KILL_WAIT_MS_MAX)
   }
 
   async #isGoneWithin(ms: number): Promise<boolean> {
@@ -156,18 +165,18 @@ export class ProcessTree {
     while (this.#isAnyLeft()) {
       if (performance.now() >= untilMs) return false
       this.#signalOrphans()
-      await rest(LOOK_MS)
+      await sleep(POLL_INTERVAL_MS)
     }
     return true
   }
 
   #isAnyLeft(): boolean {
     if (this.#isGroup) return livingGroups([this.#pid]).length > 0
-    return (this.#running()?.length ?? Number(exists(this.#pid))) > 0
+    return (this.#listProcesses()?.length ?? Number(exists(this.#pid))) > 0
   }
 
-  /** Undefined: this system does not say. */
-  #running(): readonly Running[] | undefined {
+  /** Returns undefined if /proc is unavailable. */
+  #listProcesses(): readonly ProcessInfo[] | undefined {
     const all = allProcesses()
     if (all === undefined || this.#isGroup) return all?.filter(({ group }) => group === this.#pid)
     const found = all.filter(({ pid, startedAt }) => this.#known.get(pid) === startedAt)
@@ -177,7 +186,7 @@ export class ProcessTree {
   }
 }
 
-/** Those of the process groups in which something still runs. */
+/** Returns the process groups that still have a running process. */
 export function livingGroups(groups: readonly number[]): readonly number[] {
   const existing = groups.filter((group) => exists(-group))
   // A group also exists while only zombies are in it.
@@ -185,20 +194,20 @@ export function livingGroups(groups: readonly number[]): readonly number[] {
   return existing.filter((group) => all?.some((one) => one.group === group) ?? true)
 }
 
-/** One of another namespace has other ids. */
+/** A /proc from another PID namespace has different pids, and cannot be used. */
 function hasProc(): boolean {
-  return describe('self')?.pid === process.pid
+  return readProcessInfo('self')?.pid === process.pid
 }
 
-function allProcesses(): readonly Running[] | undefined {
+function allProcesses(): readonly ProcessInfo[] | undefined {
   if (!hasProc()) return undefined
-  return readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) ? (describe(name) ?? []) : []))
+  return readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) ? (readProcessInfo(name) ?? []) : []))
 }
 
-/** Undefined: it has ended. */
-function describe(name: string): Running | undefined {
+/** Returns undefined if the process has exited. */
+function readProcessInfo(name: string): ProcessInfo | undefined {
   const stat = readProc(name, 'stat')
-  // The name in parentheses may hold anything.
+  // The command name in parentheses may contain any character.
   const [state, parent, group, ...more] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   if (stat === '' || state === 'Z') return undefined
   return { pid: Number.parseInt(stat, 10), parent: Number(parent), group: Number(group), startedAt: more[16] ?? '' }
@@ -212,7 +221,7 @@ function handles(pid: number, signal: NodeJS.Signals): boolean {
 function isMuster(pid: number): boolean {
   const [runtime = '', ...args] = readProc(String(pid), 'cmdline').split('\0')
   const script = args.find((arg) => !arg.startsWith('-')) ?? ''
-  // The tool has given itself that title if its arguments held a password.
+  // The CLI sets this process title if its arguments contained a password.
   if (runtime.startsWith('muster ')) return true
   return basename(runtime).startsWith('node') && /^muster(\.[jt]s)?$/.test(basename(script))
 }
@@ -233,14 +242,14 @@ function exists(pid: number): boolean {
   }
 }
 
-/** As for a group, it is an error only if none could be signalled. A process that has just ended does not count as signalled. */
+/** As with a process group, this fails only if no process could be signalled. A process that has just exited does not count as signalled. */
 function sendToEach(pids: readonly number[], signal: NodeJS.Signals): void {
   const outcomes = pids.map((pid) => trySend(pid, signal))
-  const refusal = outcomes.find((outcome) => outcome instanceof Error)
-  if (refusal !== undefined && !outcomes.includes('sent')) throw refusal
+  const failure = outcomes.find((outcome) => outcome instanceof Error)
+  if (failure !== undefined && !outcomes.includes('sent')) throw failure
 }
 
-/** As `send`, but returns a refusal. */
+/** Like `send`, but returns the error instead of throwing it. */
 function trySend(pid: number, signal: NodeJS.Signals): 'sent' | 'gone' | Error {
   try {
     return send(pid, signal)

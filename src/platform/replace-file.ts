@@ -1,5 +1,5 @@
 /**
- * The one way to replace a file: readers see the old one or the new one, also after a power cut.
+ * Replaces a file atomically: readers see the old or the new content, even after a power cut.
  *
  * The file keeps its mode, owner and group, and a symlink to it stays a symlink.
  */
@@ -9,27 +9,27 @@ import { dirname, resolve } from 'node:path'
 import process from 'node:process'
 import { syncFolder } from './sync-folder.ts'
 
-/** Ends the name of a draft. The next writer removes one that a killed process has left. */
-export const UNFINISHED = '.part'
+/** The suffix of a draft file. The next writer removes a draft that a killed process has left. */
+export const DRAFT_SUFFIX = '.part'
 export const MODE_BITS = 0o7777
 export const MODE_PRIVATE = 0o600
-/** Sticky and writable by all, as /tmp is. */
-const SHARED_FOLDER = 0o1002
+/** Sticky and world-writable, like /tmp. */
+const SHARED_FOLDER_BITS = 0o1002
 
-export interface Permissions {
+export interface FilePermissions {
   readonly mode: number
   readonly uid: number
   readonly gid: number
 }
 
 export interface ReplaceOptions {
-  /** Of a file that does not exist yet, before the umask. Default: only its owner has access. */
+  /** The mode of a file that does not exist yet, before the umask. By default only the owner has access. */
   readonly mode?: number
-  /** Instead of those of the old file. Without a mode, it gets that of a new file. */
-  readonly permissions?: Omit<Permissions, 'mode'> & { readonly mode: number | undefined }
-  /** Only muster manages this file, so what lies at its path passes nothing on, and a symlink there is not followed. */
+  /** Overrides the old file's permissions. Without a mode, the file gets the mode of a new file. */
+  readonly permissions?: Omit<FilePermissions, 'mode'> & { readonly mode: number | undefined }
+  /** Only muster manages this file, so it inherits no permissions from an existing file, and a symlink at its path is not followed. */
   readonly isInternal?: boolean
-  /** For writers that may work on one file at the same time. */
+  /** Chooses a unique draft path, for writers that may replace one file concurrently. */
   readonly draftPath?: (target: string) => string
 }
 
@@ -38,23 +38,23 @@ export async function replaceFile(
   content: string | Uint8Array | readonly Uint8Array[],
   options: ReplaceOptions = {},
 ): Promise<void> {
-  await using draft = await Draft.open(path, options)
+  await using draft = await DraftFile.open(path, options)
   await writeFile(draft.file, content)
   await draft.commit()
 }
 
 /** The file is in place, but may not survive a power cut. */
-export class NotSynced extends Error {}
+export class NotSyncedError extends Error {}
 
-/** The next version of a file, for content that is streamed or checked first. Disposing of it removes it, unless it was committed. */
-export class Draft {
+/** The next version of a file, for content that is streamed or checked first. Disposing of the draft deletes it, unless it was committed. */
+export class DraftFile {
   readonly path: string
   readonly file: FileHandle
-  /** Why it could not be given its owner. */
-  disowned: string | undefined
+  /** The reason why the draft's owner could not be set, if any. */
+  chownFailure: string | undefined
   readonly #target: string
   #stats: Stats | undefined
-  #isSealed = false
+  #isFinished = false
 
   private constructor(path: string, file: FileHandle, target: string) {
     this.path = path
@@ -62,20 +62,20 @@ export class Draft {
     this.#target = target
   }
 
-  static async open(path: string, options: ReplaceOptions = {}): Promise<Draft> {
-    const inherits = options.isInternal !== true && !(await isPlanted(path))
+  static async open(path: string, options: ReplaceOptions = {}): Promise<DraftFile> {
+    const inherits = options.isInternal !== true && !(await isUntrustedFile(path))
     const target = inherits ? await targetOf(path) : path
     const old = inherits ? await stat(target).catch(ifMissing) : undefined
     const wanted = options.permissions ?? old
-    const draftPath = options.draftPath?.(target) ?? target + UNFINISHED
-    // Not through whatever lies there: it may be a link, or open in another process.
+    const draftPath = options.draftPath?.(target) ?? target + DRAFT_SUFFIX
+    // Never write through an existing file: it may be a link, or open in another process.
     await rm(draftPath, { force: true })
     const file = await open(draftPath, 'wx', wanted?.mode === undefined ? (options.mode ?? MODE_PRIVATE) : MODE_PRIVATE)
-    const draft = new Draft(draftPath, file, target)
+    const draft = new DraftFile(draftPath, file, target)
     try {
       if (wanted !== undefined) {
         const { uid, gid, mode = (await file.stat()).mode } = wanted
-        draft.disowned = await grant(file, { mode, uid, gid })
+        draft.chownFailure = await applyPermissions(file, { mode, uid, gid })
       }
       draft.#stats = await file.stat()
       if (wanted !== undefined && draft.#stats.gid !== wanted.gid && dependsOnGroup(draft.#stats.mode))
@@ -90,19 +90,19 @@ export class Draft {
     }
   }
 
-  /** Ends the writing. Other programs may then read or run `path`. */
-  async seal(): Promise<void> {
-    if (this.#isSealed) return
+  /** Syncs and closes the draft. Other programs may then read or run `path`. */
+  async finishWriting(): Promise<void> {
+    if (this.#isFinished) return
     // Writing clears the setuid and setgid bits.
-    if (this.#stats !== undefined) await grant(this.file, this.#stats)
+    if (this.#stats !== undefined) await applyPermissions(this.file, this.#stats)
     await this.file.sync()
     await this.file.close()
-    this.#isSealed = true
+    this.#isFinished = true
   }
 
-  /** @throws NotSynced */
+  /** @throws NotSyncedError */
   async commit(): Promise<void> {
-    await this.seal()
+    await this.finishWriting()
     if (!(await this.#isOurs())) throw new RangeError(`another process is writing ${this.#target}: try again later`)
     try {
       await rename(this.path, this.#target)
@@ -110,7 +110,7 @@ export class Draft {
       if (!hasCode(error, 'EBUSY')) throw error
       return this.#overwrite()
     }
-    await syncFolder(dirname(this.#target)).catch(notSynced)
+    await syncFolder(dirname(this.#target)).catch(throwNotSynced)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -118,28 +118,28 @@ export class Draft {
     if (await this.#isOurs()) await rm(this.path, { force: true })
   }
 
-  /** Only the usual name is shared with other writers. */
+  /** Whether the file at `path` is still this draft. Only the default draft name is shared with other writers. */
   async #isOurs(): Promise<boolean> {
-    if (this.path !== this.#target + UNFINISHED) return true
+    if (this.path !== this.#target + DRAFT_SUFFIX) return true
     return (await lstat(this.path).catch(ifMissing))?.ino === this.#stats?.ino
   }
 
-  /** A file that is mounted by itself, as in containers, cannot be renamed over. This is the only case that is not atomic. */
+  /** A bind-mounted file, as in containers, cannot be renamed over. This is the only case that is not atomic. */
   async #overwrite(): Promise<void> {
     await using file = await open(this.#target, 'r+').catch(async (error: unknown) => {
       if (!hasCode(error, 'EACCES')) throw error
       await chmod(this.#target, MODE_PRIVATE)
       return open(this.#target, 'r+')
     })
-    // First: if this fails, the content stays as it is.
-    await grant(file, await stat(this.path))
+    // Set the permissions first, so that the content is unchanged if this fails.
+    await applyPermissions(file, await stat(this.path))
     await file.truncate()
     await writeFile(file, createReadStream(this.path))
-    await file.sync().catch(notSynced)
+    await file.sync().catch(throwNotSynced)
   }
 }
 
-/** Where the symlinks at `path` lead, also if nothing is there yet. */
+/** Resolves the symlinks at `path`, even if their target does not exist yet. */
 export async function targetOf(path: string): Promise<string> {
   // Links that form a loop are an error here.
   const real = await realpath(path).catch(ifMissing)
@@ -148,30 +148,30 @@ export async function targetOf(path: string): Promise<string> {
   return link === undefined ? path : targetOf(resolve(await realpath(dirname(path)), link))
 }
 
-/** In a folder like /tmp, anybody could leave a file or a link to get at what we write. */
-export async function isPlanted(path: string): Promise<boolean> {
+/** Whether another user owns the file in a shared folder like /tmp, where any user could plant a file or link to capture what is written. */
+export async function isUntrustedFile(path: string): Promise<boolean> {
   const found = await lstat(path).catch(ifMissing)
   if (found === undefined || found.uid === process.geteuid?.()) return false
   const folder = await stat(dirname(path))
-  return (folder.mode & SHARED_FOLDER) === SHARED_FOLDER && folder.uid !== found.uid
+  return (folder.mode & SHARED_FOLDER_BITS) === SHARED_FOLDER_BITS && folder.uid !== found.uid
 }
 
-/** Only root gives a file away, but others may still set its group. @returns why the owner could not be set. */
-async function grant(file: FileHandle, { mode, uid, gid }: Permissions): Promise<string | undefined> {
+/** Only root can change a file's owner, but other users may still set its group. @returns the reason why the owner could not be set. */
+async function applyPermissions(file: FileHandle, { mode, uid, gid }: FilePermissions): Promise<string | undefined> {
   const chown = (owner: number): Promise<string | undefined> =>
     file.chown(owner, gid).then(
       () => undefined,
       (error: Error) => {
-        // EINVAL: the container knows no such user.
+        // EINVAL: the user does not exist in the container.
         if (hasCode(error, 'EPERM') || hasCode(error, 'EINVAL')) return error.message
         throw error
       },
     )
   const now = await file.stat()
-  const refusal = now.uid === uid && now.gid === gid ? undefined : await chown(uid)
-  if (refusal !== undefined) await chown(now.uid)
+  const failure = now.uid === uid && now.gid === gid ? undefined : await chown(uid)
+  if (failure !== undefined) await chown(now.uid)
   if ((now.mode & MODE_BITS) !== (mode & MODE_BITS)) await file.chmod(mode & MODE_BITS)
-  return refusal
+  return failure
 }
 
 /** Whether the group decides who may read. */
@@ -179,11 +179,11 @@ export function dependsOnGroup(mode: number): boolean {
   return (mode & 0o044) === 0o040
 }
 
-function notSynced(cause: Error): never {
-  throw new NotSynced(cause.message, { cause })
+function throwNotSynced(cause: Error): never {
+  throw new NotSyncedError(cause.message, { cause })
 }
 
-/** For `catch`: a missing file is undefined. */
+/** A `catch` handler that turns a missing file into undefined. */
 export function ifMissing(error: unknown): undefined {
   if (!hasCode(error, 'ENOENT')) throw error
 }

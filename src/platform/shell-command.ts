@@ -1,46 +1,47 @@
 /**
- * One run of a shell command that an agent repeats, such as a health check or a reload.
+ * Runs a shell command that an agent repeats, such as a health check or a reload.
  *
- * Owns: its process group, which is killed as a whole, and the end of its output. Leaves to others: its timeout, and the words for its end.
+ * The command gets its own process group, which is killed as a whole, and the tail of its output is captured. The caller provides the
+ * timeout.
  */
 import { spawn } from 'node:child_process'
 import process from 'node:process'
 import type { Readable } from 'node:stream'
-import { noteIfStuck, refusalOf } from './stuck-commands.ts'
+import { reasonNotToStart, trackIfStuck } from './stuck-commands.ts'
 
-/** How long output is waited for after the end: a daemon may hold the pipes open for ever. */
-const OUTPUT_MS_MAX = 100
-/** What still runs so long after SIGKILL is stuck. */
+/** How long to wait for output after the command exits, since a daemon may hold the pipes open forever. */
+const OUTPUT_WAIT_MS_MAX = 100
+/** A command that still runs this long after SIGKILL is stuck. */
 const KILL_MS_MAX = 2_000
 
 export interface ShellOptions {
   /** Kills the command and its children. */
   readonly signal: AbortSignal
-  /** Stuck runs are counted by it. */
+  /** The name under which stuck runs are counted. */
   readonly name: string
-  /** Added to its environment. A value that travels here cannot become code. */
+  /** Added to the command's environment. A value that is passed this way cannot be executed as code. */
   readonly variables?: Readonly<Record<string, string>>
-  /** Of more output, the end is kept. */
+  /** If the output is longer, only its end is kept. */
   readonly outputCharsMax: number
-  /** Whether what it leaves in the background may go on writing to its outputs. */
+  /** Whether background processes that the command starts may keep writing to its outputs. */
   readonly mayStartDaemons: boolean
 }
 
-export type ShellEnd =
+export type ShellOutcome =
   | { readonly kind: 'refused' | 'not started'; readonly why: string }
   | { readonly kind: 'exited'; readonly code: number | null; readonly by: NodeJS.Signals | null }
   | { readonly kind: 'stuck' }
 
 /** Runs `sh -c`. Never rejects. */
-export function runShell(command: string, options: ShellOptions): Promise<{ end: ShellEnd; output: string }> {
+export function runShell(command: string, options: ShellOptions): Promise<{ end: ShellOutcome; output: string }> {
   const { signal, name, outputCharsMax, mayStartDaemons } = options
-  const why = refusalOf(name)
+  const why = reasonNotToStart(name)
   if (why !== undefined) return Promise.resolve({ end: { kind: 'refused', why }, output: '' })
   return new Promise((done) => {
     const env = { ...process.env, ...options.variables }
     const child = spawn('/bin/sh', ['-c', command], { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true })
     const { pid } = child
-    // Without a descriptor left there is an error to come, and no streams.
+    // If file descriptors are exhausted, there are no streams and an `error` event follows.
     const pipes = [child.stdout, child.stderr].filter(Boolean)
     let output = ''
     for (const pipe of pipes) {
@@ -50,9 +51,9 @@ export function runShell(command: string, options: ShellOptions): Promise<{ end:
     }
     child.once('error', (error) => finish({ kind: 'not started', why: error.message }))
     child.once('exit', (code, by) => {
-      const end: ShellEnd = { kind: 'exited', code, by }
+      const end: ShellOutcome = { kind: 'exited', code, by }
       if (!mayStartDaemons) return finish(end)
-      const late = setTimeout(finish, OUTPUT_MS_MAX, end)
+      const late = setTimeout(finish, OUTPUT_WAIT_MS_MAX, end)
       child.once('close', () => {
         clearTimeout(late)
         finish(end)
@@ -66,17 +67,17 @@ export function runShell(command: string, options: ShellOptions): Promise<{ end:
       try {
         process.kill(-pid, 'SIGKILL')
       } catch {
-        // It is gone, or belongs to another user by now, as behind sudo.
+        // The process has exited, or now belongs to another user, as with sudo.
       }
       // The shell's exit does not cancel this, since its children may live on.
       setTimeout(() => {
-        noteIfStuck(name, pid, child)
+        trackIfStuck(name, pid, child)
         finish({ kind: 'stuck' })
       }, KILL_MS_MAX).unref()
     }
 
     /** May be called more than once. The first call gives the result. */
-    function finish(end: ShellEnd): void {
+    function finish(end: ShellOutcome): void {
       signal.removeEventListener('abort', kill)
       child.unref()
       for (const pipe of pipes) {
@@ -89,8 +90,8 @@ export function runShell(command: string, options: ShellOptions): Promise<{ end:
 }
 
 /**
- * A daemon that the command has started still has this pipe, and would die of SIGPIPE at its next line. So a `cat` takes our end, which
- * outlives us and ends with the daemon.
+ * A daemon that the command started still has this pipe, and would die of SIGPIPE on its next write. So the read end is handed to a `cat`,
+ * which outlives this process and exits with the daemon.
  */
 function keepReading(pipe: Readable): void {
   spawn('cat', { stdio: [pipe, 'ignore', 'ignore'], detached: true, cwd: '/' })

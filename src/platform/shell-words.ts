@@ -1,4 +1,4 @@
-/** Words for a shell, in which nothing that somebody wrote into the store can become a command. Pure. */
+/** Quotes arguments for a shell, so that no text from the store can be executed as a command. Pure. */
 
 export function commandLine(words: readonly string[]): string {
   return words.map(quoted).join(' ')
@@ -6,7 +6,7 @@ export function commandLine(words: readonly string[]): string {
 
 function quoted(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word
-  // A terminal obeys control characters even within quotes, so these are spelt out, as bash and zsh read them.
+  // A terminal interprets control characters even within quotes, so they are escaped in the `$'…'` syntax of bash and zsh.
   if (/[\x00-\x1f\x7f-\x9f]/.test(word)) {
     const escaped = word.replace(/[\x00-\x1f\x7f-\x9f'\\]/g, (char) => {
       const code = char.charCodeAt(0)

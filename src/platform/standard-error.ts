@@ -1,4 +1,4 @@
-/** Sentences on standard error, beside the log. A plain write to a full pipe would hang a process that has to go on, or to end. */
+/** Writes messages to standard error, through the log's queue if there is one. A direct write to a full pipe would block the process. */
 import process from 'node:process'
 
 let queue: ((text: string) => void) | undefined
@@ -8,7 +8,7 @@ export function writeError(text: string): void {
   else queue(text)
 }
 
-/** @param write That of a log on standard error. Undefined: plain writes again. */
+/** @param write The write function of a log on standard error, or undefined to return to direct writes. */
 export function queueErrors(write: typeof queue): void {
   queue = write
 }

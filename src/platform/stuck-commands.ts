@@ -1,9 +1,8 @@
 /**
- * Runs of shell commands in which a process outlived SIGKILL, because it has changed its user or hangs in the kernel.
+ * Counts shell command runs in which a process survived SIGKILL, because it changed its user or hangs in the kernel.
  *
- * Owns: their count, so that a command that is repeated cannot fill the machine's process table.
- *
- * Zombies do not count. In a container without an init they stay, and would fail a healthy check for ever.
+ * The count keeps a repeated command from filling the machine's process table. Zombies are not counted: in a container without an init they
+ * remain, and would fail a healthy check forever.
  */
 import type { ChildProcess } from 'node:child_process'
 import { livingGroups } from './process-tree.ts'
@@ -11,19 +10,19 @@ import { livingGroups } from './process-tree.ts'
 /** With this many stuck runs, a command fails without being started. A few are tolerated, since the next run may well succeed. */
 export const STUCK_RUNS_MAX = 32
 
-/** By process group. */
+/** Stuck runs by process group. */
 const stuck = new Map<number, { readonly name: string; readonly shell: ChildProcess }>()
 
 /** Counts a killed run for as long as anything in its process group lives. */
-export function noteIfStuck(name: string, group: number, shell: ChildProcess): void {
+export function trackIfStuck(name: string, group: number, shell: ChildProcess): void {
   stuck.set(group, { name, shell })
-  forgetEnded()
+  pruneExited()
 }
 
 /** Why the command must not be started now, or undefined if it may. */
-export function refusalOf(name: string): string | undefined {
-  // Only at the limit, because `forgetEnded` may read all of /proc.
-  if (groupsOf(name).length >= STUCK_RUNS_MAX) forgetEnded()
+export function reasonNotToStart(name: string): string | undefined {
+  // Prune only at the limit, because `pruneExited` may read all of /proc.
+  if (groupsOf(name).length >= STUCK_RUNS_MAX) pruneExited()
   const groups = groupsOf(name)
   if (groups.length < STUCK_RUNS_MAX) return undefined
   return `was not started: ${groups.length} earlier runs cannot be killed. End them, such as process group ${groups[0]}`
@@ -33,8 +32,8 @@ function groupsOf(name: string): number[] {
   return [...stuck].filter(([, run]) => run.name === name).map(([group]) => group)
 }
 
-function forgetEnded(): void {
-  // /proc may hide the processes of other users, but we do hear when our own child ends.
+function pruneExited(): void {
+  // /proc may hide the processes of other users, but the exit of our own child is always reported.
   const orphaned = [...stuck]
     .filter(([, { shell }]) => (shell.exitCode ?? shell.signalCode) !== null)
     .map(([group]) => group)

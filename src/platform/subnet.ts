@@ -1,7 +1,7 @@
 /** Reads a subnet in CIDR notation. */
 import { BlockList, isIP } from 'node:net'
 
-/** @param text As `10.1.0.0/16`. @returns undefined if it is not a subnet. */
+/** @param text For example `10.1.0.0/16`. @returns undefined if it is not a subnet. */
 export function parseSubnet(text: string): BlockList | undefined {
   const [, address = '', bits = ''] = /^([^/%]+)\/(\d{1,3})$/.exec(text) ?? []
   const family = isIP(address)

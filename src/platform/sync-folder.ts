@@ -1,7 +1,7 @@
-/** Makes the names in a folder as lasting as the files behind them. */
+/** Syncs a folder, so that its directory entries survive a power cut. */
 import { open } from 'node:fs/promises'
 
-/** Windows has no such call, and answers with one of these. NTFS keeps names in its own journal. */
+/** Windows cannot sync a folder, and fails with one of these codes. NTFS keeps directory entries in its own journal. */
 const UNSUPPORTED: ReadonlySet<unknown> = new Set(['EPERM', 'EISDIR'])
 
 /** @param platform for tests. */

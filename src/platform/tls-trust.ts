@@ -1,12 +1,12 @@
 /**
- * How an outgoing TLS connection verifies its server. Every such connection takes its options from `verifyingOptions`.
+ * Defines how outgoing TLS connections verify their servers. Every such connection takes its options from `verifyingOptions`.
  *
- * Where no CA is named, the CAs of Node.js count and, as for Go's programs, those of the machine. Administrators add a CA of their own to the
- * machine, and every program there trusts it; Node.js alone does not.
+ * If no CA is given, the CAs of Node.js are trusted and, as in Go programs, the system's CAs too. Administrators expect every program to
+ * trust a CA that they add to the system, but Node.js does not do so by default.
  */
 import tls, { type ConnectionOptions, type SecureContext } from 'node:tls'
 
-/** PEM texts. Empty where Node.js is too old to tell: its own list counts then. */
+/** The CAs as PEM texts. Empty if Node.js is too old to list them, in which case its built-in list applies. */
 export function systemCas(): readonly string[] {
   const get = tls.getCACertificates as typeof tls.getCACertificates | undefined
   return get === undefined ? [] : [...new Set([...get('default'), ...get('system')])]
@@ -25,7 +25,7 @@ export function verifyingOptions<Given extends Trust>(given?: Given): Given & Tr
   return { ...(given as Given), secureContext, rejectUnauthorized: given?.rejectUnauthorized !== false }
 }
 
-/** Made at its first use: reading the lists of CAs takes a tenth of a second. */
+/** Created on first use, since reading the CA lists takes a tenth of a second. */
 let systemContext: SecureContext | undefined
 
 function contextOf(given: Trust): SecureContext {

@@ -1,8 +1,7 @@
 /**
- * YAML that people wrote, within bounds.
+ * Parses YAML files with size limits, and reports errors as one sentence with a line number.
  *
- * Owns: one sentence with a line for what is wrong, and that a file far beyond its purpose is refused before the library has worked on it:
- * that takes seconds and hundreds of megabytes for one megabyte.
+ * Oversized files are rejected before the library parses them, which takes seconds and hundreds of megabytes per megabyte of input.
  */
 import {
   type Document,
@@ -19,16 +18,19 @@ import {
 } from 'yaml'
 import { withoutStackTraces, yamlTokens } from './yaml-tokens.ts'
 
-/** Keys in one map. All options there are come to less than 200. */
+/** The most keys in one map. muster has fewer than 200 options in all. */
 const MAP_KEYS_MAX = 1_000
-/** Items in one list. */
+/** The most items in one list. */
 const LIST_ITEMS_MAX = 10_000
-/** Without blanks. A service of ten lines has 50, and a file may have 10,000 services. Each token can take 600 bytes of the heap. */
+/**
+ * Whitespace is not counted. A service of ten lines has 50 tokens, and a file may have 10,000 services. Each token can take 600 bytes of
+ * heap.
+ */
 const TOKENS_MAX = 600_000
-/** With each alias counted as what it stands for: a few lines can stand for billions of values. */
+/** The limit after expanding aliases, since a few lines can expand to billions of values. */
 const EXPANDED_VALUES_MAX = 1_000_000
 const EXPANDED_CHARS_MAX = 16 * 1024 * 1024
-/** Of maps, their pairs and lists. An alias within its own anchor ends here too. */
+/** The nesting depth of maps, pairs and lists. This also stops an alias inside its own anchor. */
 const DEPTH_MAX = 100
 
 const TOO_DEEP = 'lists or maps are nested too deeply; is it the right file?'
@@ -37,9 +39,9 @@ const TOO_MANY_ITEMS = `a list has more than ${LIST_ITEMS_MAX} items; is it the 
 
 export type YamlOptions = ParseOptions & DocumentOptions & SchemaOptions
 
-/** One document, in which each alias has given way to its node. @throws Error with one sentence, which goes behind the name of the file. */
+/** Parses one document, and replaces each alias with its node. @throws Error with one sentence that is meant to follow the file's name. */
 export function readYaml(source: string, options: YamlOptions = {}): Document {
-  const { document, refusal } = parse(source, options)
+  const { document, errorAt } = parse(source, options)
   // The library would search the document for each alias, which takes quadratic time.
   const anchors = new Map<string, Node>()
   const anchored = new Set<Node>()
@@ -47,63 +49,65 @@ export function readYaml(source: string, options: YamlOptions = {}): Document {
   visit(document, {
     Alias: (_, alias) => {
       const node = anchors.get(alias.source)
-      if (node === undefined) throw refusal(alias, 'this alias has no anchor; if it is text, put it in quotes')
+      if (node === undefined) throw errorAt(alias, 'this alias has no anchor; if it is text, put it in quotes')
       return node
     },
     Value: (_, node, path) => {
-      // A node comes by again for each of its aliases, and its name may be another's by then.
+      // A node is visited again for each of its aliases, and its anchor name may have been reused by then.
       if (node.anchor !== undefined && !anchored.has(node)) {
         anchored.add(node)
         anchors.set(node.anchor, node)
       }
       chars += isScalar(node) ? (node.source?.length ?? 0) : 0
-      if (path.length > DEPTH_MAX) throw refusal(node, TOO_DEEP)
-      if (++values > EXPANDED_VALUES_MAX) throw refusal(node, tooManyAliases(EXPANDED_VALUES_MAX, 'values'))
-      if (chars > EXPANDED_CHARS_MAX) throw refusal(node, tooManyAliases(EXPANDED_CHARS_MAX, 'characters'))
+      if (path.length > DEPTH_MAX) throw errorAt(node, TOO_DEEP)
+      if (++values > EXPANDED_VALUES_MAX) throw errorAt(node, tooManyAliases(EXPANDED_VALUES_MAX, 'values'))
+      if (chars > EXPANDED_CHARS_MAX) throw errorAt(node, tooManyAliases(EXPANDED_CHARS_MAX, 'characters'))
     },
   })
   return document
 }
 
-/** The same with its aliases, to be changed and written back. */
+/** Parses one document and keeps its aliases, so that it can be edited and written back. */
 export function readYamlToEdit(source: string, options: YamlOptions): Document {
   return parse(source, options).document
 }
 
-interface Parsed {
+interface ParsedYaml {
   readonly document: Document
-  readonly refusal: (node: Node, reason: string) => Error
+  readonly errorAt: (node: Node, reason: string) => Error
 }
 
-function parse(source: string, options: YamlOptions): Parsed {
+function parse(source: string, options: YamlOptions): ParsedYaml {
   // YAML counts a lone CR as the end of a line, and the library does not.
   const text = source.includes('\n') ? source : source.replaceAll('\r', '\n')
-  refuseCrowded(text)
+  refuseLargeCollections(text)
   refuseManyTokens(text)
   const lineCounter = new LineCounter()
   const document = withoutStackTraces(() =>
     parseDocument(text, { ...options, lineCounter, prettyErrors: false, uniqueKeys: false }),
   )
-  const refusalAt = (at: number, reason: string): Error => new Error(`line ${lineCounter.linePos(at).line}: ${reason}`)
-  const refusal = (node: Node, reason: string): Error => refusalAt(node.range?.[0] ?? 0, reason)
+  const errorAtOffset = (at: number, reason: string): Error =>
+    new Error(`line ${lineCounter.linePos(at).line}: ${reason}`)
+  const errorAt = (node: Node, reason: string): Error => errorAtOffset(node.range?.[0] ?? 0, reason)
   const [error] = document.errors
-  if (error !== undefined) throw refusalAt(error.pos[0], /call stack/.test(error.message) ? TOO_DEEP : error.message)
+  if (error !== undefined)
+    throw errorAtOffset(error.pos[0], /call stack/.test(error.message) ? TOO_DEEP : error.message)
   visit(document, {
     Collection: (_, node, path) => {
-      if (path.length > DEPTH_MAX) throw refusal(node, TOO_DEEP)
-      if (isSeq(node) && node.items.length > LIST_ITEMS_MAX) throw refusal(node, TOO_MANY_ITEMS)
+      if (path.length > DEPTH_MAX) throw errorAt(node, TOO_DEEP)
+      if (isSeq(node) && node.items.length > LIST_ITEMS_MAX) throw errorAt(node, TOO_MANY_ITEMS)
       if (!isMap(node)) return
       const names = new Set<unknown>()
       for (const { key } of node.items) {
         const name = isScalar(key) ? key.value : key
-        const place = isScalar(key) ? key : node
-        if (names.has(name)) throw refusal(place, `"${String(name)}" is there twice`)
+        const errorNode = isScalar(key) ? key : node
+        if (names.has(name)) throw errorAt(errorNode, `"${String(name)}" is there twice`)
         names.add(name)
-        if (names.size > MAP_KEYS_MAX) throw refusal(place, TOO_MANY_KEYS)
+        if (names.size > MAP_KEYS_MAX) throw errorAt(errorNode, TOO_MANY_KEYS)
       }
     },
   })
-  return { document, refusal }
+  return { document, errorAt }
 }
 
 function tooManyAliases(max: number, what: string): string {
@@ -120,9 +124,9 @@ function refuseManyTokens(text: string): void {
   }
 }
 
-/** Counts what stands below each other at one indentation. Maps and lists in braces are counted when they are parsed. */
-function refuseCrowded(text: string): void {
-  /** By column: keys of the map, and items of the list, that is open there. */
+/** Counts the keys and items of block collections by their indentation. Flow collections are counted when they are parsed. */
+function refuseLargeCollections(text: string): void {
+  /** For each column, the number of keys and items in the map and list that are open there. */
   const keys: number[] = []
   const items: number[] = []
   for (const [at, line] of text.split('\n').entries()) {

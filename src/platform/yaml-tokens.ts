@@ -1,8 +1,8 @@
-/** What keeps the YAML library within a heap: its tokens, to be counted before it parses, and errors that cost little. */
+/** Bounds the YAML library's memory use: a tokenizer for counting tokens before parsing, and a way to make its errors cheap. */
 import { CST, Lexer } from 'yaml'
 
 export interface YamlToken {
-  /** `scalar` announces a value without quotes, and `text` is that value. Empty: the library knows no such token. */
+  /** `scalar` announces an unquoted value, and `text` is that value. Empty for a token that the library does not recognize. */
   readonly type: string
   readonly source: string
   readonly line: number
@@ -17,7 +17,7 @@ export function* yamlTokens(text: string): Generator<YamlToken, void, void> {
   }
 }
 
-/** The library goes on after a mistake, and keeps an Error for each. Their stack traces would take a kilobyte for a byte of input. */
+/** The library continues after a syntax error, and keeps an Error for each. Their stack traces would take a kilobyte per byte of input. */
 export function withoutStackTraces<T>(parse: () => T): T {
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = 0

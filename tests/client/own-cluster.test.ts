@@ -1,6 +1,6 @@
 /** The given endpoints say which cluster is meant. All with TLS and a token, through each kind of connection. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { identityHeaders, identityIn, isSameCluster } from '../../src/platform/cluster-identity.ts'
+import { identityHeaders, isSameCluster, parseIdentityHeaders } from '../../src/platform/cluster-identity.ts'
 import { clientOf, errorOf, errorText, eventText, shortClientOf } from '../support/odd-server.ts'
 import { SECURE, startOfCluster, startSecureOdd } from '../support/secure-odd-server.ts'
 import { TcpProxy } from '../support/tcp-proxy.ts'
@@ -18,7 +18,7 @@ test.for([
 ])('identities, sent as headers: %s', ([, a, b, isSame]) => {
   const [one, other] = [a, b].map((identity) => {
     const pairs = identityHeaders({ clusterId: 'id', ...identity })
-    return identityIn(
+    return parseIdentityHeaders(
       Object.fromEntries(pairs.flatMap((name, at) => (at % 2 ? [] : [[name.toLowerCase(), pairs[at + 1]]]))),
     )
   })

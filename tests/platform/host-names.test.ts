@@ -5,13 +5,13 @@ import { createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { connectTo } from '../../src/agents/ambassador/relay.ts'
 import { Hosts } from '../../src/agents/dns/hosts.ts'
-import { HostNames } from '../../src/platform/host-names.ts'
+import { DnsCache } from '../../src/platform/dns-cache.ts'
 
 function resolver() {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const asked = []
-  const names = new HostNames((host) => new Promise((answer, fail) => asked.push({ host, answer, fail })))
+  const names = new DnsCache((host) => new Promise((answer, fail) => asked.push({ host, answer, fail })))
   const learn = async (host, ms) => {
     const found = names.addressesOf(host)
     await vi.advanceTimersByTimeAsync(ms)

@@ -40,7 +40,7 @@ test('writes to the disk are counted by how long they took, and only those that 
   const metrics = new Metrics()
   const real = await new MemoryFiles().open()
   await loadOrFound(real)
-  const disk = timedDisk(real, (ms) => metrics.synced(ms + 5))
+  const disk = timedDisk(real, (ms) => metrics.observeSync(ms + 5))
   const inTerm = (term: number) => ({ facts: { hardState: { term, vote: undefined, commitIndex: 0 } } })
   const write = vi.spyOn(real, 'write')
   await disk.write(inTerm(2), true)

@@ -2,7 +2,7 @@
 import { chmodSync, lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { Draft, replaceFile } from '../../src/platform/replace-file.ts'
+import { DraftFile, replaceFile } from '../../src/platform/replace-file.ts'
 import { scratchDir } from '../support/scratch.ts'
 
 const stateOf = (path) => [readFileSync(path, 'utf8'), statSync(path).mode & 0o777]
@@ -36,8 +36,8 @@ test('a writer does not publish the unfinished draft of another, and neither lea
   const { folder, file } = await place()
   await replaceFile(file, 'old')
   {
-    await using first = await Draft.open(file)
-    await using second = await Draft.open(file)
+    await using first = await DraftFile.open(file)
+    await using second = await DraftFile.open(file)
     await second.file.writeFile('half')
     await expect(first.commit()).rejects.toThrow('another process is writing')
   }

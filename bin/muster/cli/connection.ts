@@ -13,7 +13,7 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { ClientLogger, ClientOptions } from '../../../src/client/options.ts'
 import { type ClientTls, readPassword, readToken } from '../../../src/client/transport/credentials.ts'
-import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
+import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
 import { readBytes, TextError } from '../../../src/platform/text-file.ts'
 import {
   connectionFor,

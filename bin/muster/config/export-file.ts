@@ -11,7 +11,7 @@ import { documentOf, type KeyReader, readStored } from '../../../src/client/keys
 import { commitCopy, formerCopyText } from '../../../src/disk/backup/former-copy.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { walk } from '../../../src/document/node.ts'
-import { Draft } from '../../../src/platform/replace-file.ts'
+import { DraftFile } from '../../../src/platform/replace-file.ts'
 import { readBytesAsync } from '../../../src/platform/text-file.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { write } from '../cli/output.ts'
@@ -47,7 +47,7 @@ export function exportFile(command: Command, format: ExportFormat, flags: Export
 
 /** These formats do not say which cluster a file is from. So only an empty document shows that the keys may be lost. */
 async function save(file: string, text: string, isEmpty: boolean): Promise<void> {
-  await using draft = await Draft.open(file)
+  await using draft = await DraftFile.open(file)
   await draft.file.writeFile(text)
   const former = await commitCopy(draft, async (path) =>
     isEmpty && !(await holds(path, text)) ? 'the new export has no keys' : undefined,

@@ -174,5 +174,5 @@ async function notifySystemd(supervisor: Supervisor, { agent }: OwnInstance): Pr
   if (manager === undefined) return
   await supervisor.listed()
   await Promise.race([agent.settled().catch(() => {}), pause(supervisor.settings.unlistMs, supervisor.ending)])
-  if (!supervisor.ending.aborted) manager.tell('READY=1')
+  if (!supervisor.ending.aborted) manager.notify('READY=1')
 }

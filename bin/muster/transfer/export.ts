@@ -24,7 +24,7 @@ import type { CallOptions } from '../../../src/client/keys/key-options.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { commitCopy, formerCopyText } from '../../../src/disk/backup/former-copy.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
-import { Draft } from '../../../src/platform/replace-file.ts'
+import { DraftFile } from '../../../src/platform/replace-file.ts'
 import { type ConnectionFlags, connectionOf, keyPath, wholeSeconds } from '../cli/connection.ts'
 import { EXIT, fail, interruptible } from '../cli/exit.ts'
 import { write } from '../cli/output.ts'
@@ -125,7 +125,7 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
       : undefined
     client = options && new MusterClient(options)
     // A rename would put a file in the place of a pipe or a device.
-    await using draft = output === undefined || isStream(output) ? undefined : await Draft.open(output)
+    await using draft = output === undefined || isStream(output) ? undefined : await DraftFile.open(output)
     const out =
       output === undefined
         ? standardOutput()

@@ -15,7 +15,7 @@ import { connectionText, readConnection } from '../../../src/client/transport/co
 import { withFiles } from '../../../src/client/transport/credentials.ts'
 import { isTokenExpiring } from '../../../src/platform/expiry.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { Draft, replaceFile } from '../../../src/platform/replace-file.ts'
+import { DraftFile, replaceFile } from '../../../src/platform/replace-file.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { wholeSeconds } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
@@ -111,7 +111,7 @@ export async function addToken(
 ): Promise<number> {
   // First: a token that cannot be saved is lost.
   if (out !== undefined && existsSync(out)) readConnection(out)
-  if (out !== undefined) await (await Draft.open(out))[Symbol.asyncDispose]()
+  if (out !== undefined) await (await DraftFile.open(out))[Symbol.asyncDispose]()
   await addUser?.()
   const { token, id, expiration } = await ask<TokenJson & { token: string }>(client, 'POST', 'tokens', {
     user,

@@ -7,7 +7,7 @@
 
 import { connect, type Socket } from 'node:net'
 import type { ServiceInstance } from '../../catalog/record.ts'
-import { hostNames } from '../../platform/host-names.ts'
+import { dnsCache } from '../../platform/dns-cache.ts'
 
 /** Peers that are gone without a word are noticed. Milliseconds. */
 const KEEP_ALIVE_MS = 30_000
@@ -15,7 +15,7 @@ const KEEP_ALIVE_MS = 30_000
 /** Connects. @throws what connecting throws; an Error when it takes too long; the signal's reason. */
 export function connectTo({ host, port }: ServiceInstance, msMax: number, signal: AbortSignal): Promise<Socket> {
   return new Promise((done, failed) => {
-    const socket = connect({ host, port, lookup: hostNames.lookupInstance, allowHalfOpen: true, noDelay: true })
+    const socket = connect({ host, port, lookup: dnsCache.lookupInstance, allowHalfOpen: true, noDelay: true })
     const end = (): void => {
       clearTimeout(timer)
       socket.off('error', fail)

@@ -1,7 +1,7 @@
 /** What a file may hold, whatever its format. A parser takes a hundred times the memory of its input, so tokens are counted before it runs. */
 
 import { DEPTH_MAX, type DocumentNode } from '../../document/node.ts'
-import { scaledToHeap } from '../../platform/heap-share.ts'
+import { scaledToHeap } from '../../platform/heap-scaling.ts'
 import { LineError } from './errors.ts'
 
 const MOST_KEYS = 200_000

@@ -15,7 +15,7 @@ const JSON_TOKENS_MAX = 2 * TOKENS_MAX
 /** @throws LineError */
 export function parseJson(text: string): unknown {
   const tokens = new JsonTokens(text)
-  if (tokens.exceed(JSON_TOKENS_MAX)) throw tooMany(tokens.line, JSON_TOKENS_MAX, 'tokens')
+  if (tokens.hasMoreThan(JSON_TOKENS_MAX)) throw tooMany(tokens.line, JSON_TOKENS_MAX, 'tokens')
   try {
     return JSON.parse(text)
   } catch (error) {

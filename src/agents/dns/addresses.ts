@@ -9,7 +9,7 @@
  */
 import { isIP } from 'node:net'
 import { hasZone } from '../../catalog/names.ts'
-import { within } from '../../platform/host-names.ts'
+import { resultWithin } from '../../platform/dns-cache.ts'
 import type { Endpoint, Found } from './endpoint.ts'
 import { isDnsName, recordBytes } from './record.ts'
 import { RecordSet } from './record-set.ts'
@@ -58,7 +58,7 @@ export class Addresses {
     const soFar = (): RecordSet =>
       addressSet([...chosen, ...looked.flatMap((each) => each ?? [])], family, found.chooses)
     const all = Promise.all(hosts.map(async (each, at) => (looked[at] = await this.#placesOf(each, family, seen))))
-    return within(SLOW_HOST_MS, all).then(async () => {
+    return resultWithin(SLOW_HOST_MS, all).then(async () => {
       const early = soFar()
       if (early.count > 0) return early
       return (await all).some((each) => each !== undefined) ? soFar() : undefined

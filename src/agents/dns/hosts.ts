@@ -7,7 +7,7 @@
 
 import { Resolver } from 'node:dns/promises'
 import { formatAddress } from '../../catalog/names.ts'
-import { hostNames } from '../../platform/host-names.ts'
+import { dnsCache } from '../../platform/dns-cache.ts'
 import type { DnsAddress } from './settings.ts'
 
 /** Names that are remembered; the oldest goes first. */
@@ -77,8 +77,8 @@ export class Hosts {
 /** The lookup cannot be cancelled, so only the waiting for it ends. A "no such name" that comes too late counts the next time. */
 function askMachine(host: string, family: 4 | 6): Promise<readonly string[] | undefined> {
   return new Promise((done, failed) => {
-    const timer = setTimeout(() => done(hostNames.isGone(host) ? [] : undefined), 2 * TIMEOUT_MS).unref()
-    hostNames
+    const timer = setTimeout(() => done(dnsCache.isGone(host) ? [] : undefined), 2 * TIMEOUT_MS).unref()
+    dnsCache
       .lookUp(host)
       .then((found) => done(found.filter((one) => one.family === family).map(({ address }) => address)), failed)
       .finally(() => clearTimeout(timer))

@@ -12,7 +12,7 @@ import { crc32 } from 'node:zlib'
 import { RENEWED_KEYS_MAX } from '../../api.ts'
 import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import { ClientError } from '../../client/errors.ts'
-import { backoffMs, doubledMs, pause } from '../../platform/backoff.ts'
+import { backoffMs, exponentialDelayMs, pause } from '../../platform/backoff.ts'
 import type { KeyStore } from './ports.ts'
 import { type Recoverable, recover } from './recovery.ts'
 
@@ -147,7 +147,7 @@ export class Heartbeat {
       this.isShared = false
       for (const registration of this.#joined) registration.refreshAlone()
     }
-    return doubledMs(failures, PROBE_MS_MAX, this.#refreshMs)
+    return exponentialDelayMs(failures, PROBE_MS_MAX, this.#refreshMs)
   }
 }
 

@@ -14,8 +14,8 @@ import type { LayoutName } from '../../catalog/layouts/layout.ts'
 import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import { ClientError } from '../../client/errors.ts'
-import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs } from '../../platform/backoff.ts'
+import { Sleeper } from '../../platform/sleeper.ts'
 import type { AgentLog } from '../log.ts'
 import type { AgentContext } from './context.ts'
 import { type Heartbeat, type Renewable, spreadMs } from './heartbeat.ts'
@@ -48,7 +48,7 @@ export class Registration implements Renewable {
   readonly #keyOwner: KeyOwner
   readonly #log: AgentLog
   readonly #collision: Collision | undefined
-  readonly #alarm = new Alarm()
+  readonly #alarm = new Sleeper()
   readonly #over = new AbortController()
   readonly #held: HeldKeys
   readonly #refresher: Refresher
@@ -122,7 +122,7 @@ export class Registration implements Renewable {
     this.#log.warn({ path: this.#wanted[0]?.path }, 'the registration was removed: registering again')
     // Permanent keys are not renewed, and are gone too if the store has come back empty.
     for (const key of this.#wanted) if (key.kind === 'shared') this.#held.expect(key)
-    this.#alarm.poke()
+    this.#alarm.wake()
     this.renewed()
   }
 
@@ -132,7 +132,7 @@ export class Registration implements Renewable {
 
   refreshAlone(): void {
     this.#beatAtMs = 0
-    this.#alarm.poke()
+    this.#alarm.wake()
   }
 
   /**
@@ -150,7 +150,7 @@ export class Registration implements Renewable {
       this.#wasJudged = true
       if (!isRoutable(instance)) this.resync()
     }
-    this.#alarm.poke()
+    this.#alarm.wake()
   }
 
   /**
@@ -170,7 +170,7 @@ export class Registration implements Renewable {
   /** Compares with the store now. */
   resync(): void {
     this.#resyncAtMs = 0
-    this.#alarm.poke()
+    this.#alarm.wake()
   }
 
   /**
@@ -180,7 +180,7 @@ export class Registration implements Renewable {
   async close(deregister: boolean, timeoutMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs
     this.#stopped = true
-    this.#alarm.poke()
+    this.#alarm.wake()
     const cut = setTimeout(() => this.#over.abort(), Math.min(UNDER_WAY_MS_MAX, timeoutMs))
     await this.#running
     clearTimeout(cut)
@@ -200,7 +200,7 @@ export class Registration implements Renewable {
         this.#error = error as Error
       }
       if (this.#held.size === 0) break
-      await new Alarm().sleepUntil(Math.min(deadlineMs, performance.now() + backoffMs(tries, 500)))
+      await new Sleeper().sleepUntil(Math.min(deadlineMs, performance.now() + backoffMs(tries, 500)))
     }
     return [...this.#held.values()].every(({ key }) => key.kind === 'shared' || key.kind === 'common')
   }

@@ -146,7 +146,7 @@ function readToml(text: string): unknown {
 
 /** The same for JSON, whose parser quotes the text around the mistake. */
 function readJson(text: string): unknown {
-  if (new JsonTokens(text).exceed(JSON_TOKENS_MAX))
+  if (new JsonTokens(text).hasMoreThan(JSON_TOKENS_MAX))
     throw new Error(`there are more than ${JSON_TOKENS_MAX} tokens; is it the right file? If so, split it`)
   try {
     return parseJson(text)

@@ -9,9 +9,9 @@
  */
 
 import { RegisterError } from '../../catalog/errors.ts'
-import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs } from '../../platform/backoff.ts'
 import { type PublicReason, publicReason } from '../../platform/public-reason.ts'
+import { Sleeper } from '../../platform/sleeper.ts'
 import { SILENT } from '../log.ts'
 import type { Agent } from '../register/agent.ts'
 import type { CheckResult } from '../register/checks/check.ts'
@@ -48,7 +48,7 @@ const SIGNAL_MAX = 64
 export class Follower {
   readonly #options: FollowOptions
   readonly #over = new AbortController()
-  readonly #alarm = new Alarm()
+  readonly #alarm = new Sleeper()
   /** One look at a time, or an old answer could come after a new one. */
   readonly #turn = new Semaphore(1)
   readonly #holders = new Holders()
@@ -80,13 +80,13 @@ export class Follower {
   /** Looks at all containers again soon. */
   relist(): void {
     this.#relistAtMs = 0
-    this.#alarm.poke()
+    this.#alarm.wake()
   }
 
   /** Follows no more; what is registered stays so. */
   async close(): Promise<void> {
     this.#over.abort()
-    this.#alarm.poke()
+    this.#alarm.wake()
     await this.#running
     await this.#telling
   }
@@ -107,7 +107,7 @@ export class Follower {
           await Promise.race([this.#take(events), relisting])
         } finally {
           link.abort()
-          this.#alarm.poke()
+          this.#alarm.wake()
           await relisting.catch(() => {})
         }
         if (!signal.aborted)
@@ -157,7 +157,7 @@ export class Follower {
     this.#passesOver = true
     log.warn({ err: event }, 'skipped an unreadable event: looking at all containers soon')
     this.#relistAtMs = Math.min(this.#relistAtMs, performance.now() + againMs)
-    this.#alarm.poke()
+    this.#alarm.wake()
   }
 
   async #relist(): Promise<void> {
@@ -245,7 +245,7 @@ export class Follower {
         )
       this.#unseen.add(id)
       this.#againAtMs = Math.min(this.#againAtMs, performance.now() + againMs)
-      this.#alarm.poke()
+      this.#alarm.wake()
       return 'unseen'
     } finally {
       clearTimeout(timer)

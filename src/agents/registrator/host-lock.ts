@@ -10,8 +10,8 @@
 import { randomUUID } from 'node:crypto'
 import { RegisterError } from '../../catalog/errors.ts'
 import { ClientError } from '../../client/errors.ts'
-import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
+import { Sleeper } from '../../platform/sleeper.ts'
 import type { AgentLog } from '../log.ts'
 import type { KeyStore } from '../register/ports.ts'
 
@@ -38,7 +38,7 @@ export class HostLock {
   readonly #options: HostLockOptions
   readonly #path: string
   readonly #value: string
-  readonly #alarm = new Alarm()
+  readonly #alarm = new Sleeper()
   readonly #over = new AbortController()
   /** Whole seconds. */
   readonly #ttl: number
@@ -100,7 +100,7 @@ export class HostLock {
   /** Gives the name up. Resolves soon, whatever the store does. */
   async close(): Promise<void> {
     this.#over.abort()
-    this.#alarm.poke()
+    this.#alarm.wake()
     await this.#running
     if (this.#running === undefined) return
     await this.#options.store

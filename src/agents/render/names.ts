@@ -3,13 +3,13 @@
  */
 
 import { resolveSrv } from 'node:dns/promises'
-import { hostNames } from '../../platform/host-names.ts'
+import { dnsCache } from '../../platform/dns-cache.ts'
 import type { NameResolver } from './functions/surroundings.ts'
 
 /** As Go's resolver answers: addresses by the system's own rules, targets of services with a dot at their end. */
 export const SYSTEM_NAMES: NameResolver = {
   async addresses(host) {
-    return (await hostNames.lookUp(host)).map(({ address }) => address)
+    return (await dnsCache.lookUp(host)).map(({ address }) => address)
   },
   async services(name) {
     const records = await resolveSrv(name)

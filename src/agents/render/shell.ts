@@ -4,7 +4,7 @@
  * Owns: the timeout of a run, and the words for its end. Leaves to others: the run (`platform/shell-command.ts`).
  */
 
-import { runShell, type ShellEnd } from '../../platform/shell-command.ts'
+import { runShell, type ShellOutcome } from '../../platform/shell-command.ts'
 
 /** Characters of output that are kept; of more, the end. */
 const OUTPUT_CHARS_MAX = 16 * 1024
@@ -44,7 +44,7 @@ export async function runCommand(
   return { ok, how: wordsFor(end, kill.signal.reason), output }
 }
 
-function wordsFor(end: ShellEnd, whyKilled: string | undefined): string {
+function wordsFor(end: ShellOutcome, whyKilled: string | undefined): string {
   switch (end.kind) {
     case 'refused':
       return end.why

@@ -11,13 +11,13 @@ import process from 'node:process'
 import { messageOf } from '../../platform/coded-error.ts'
 import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import {
-  Draft,
+  DraftFile,
+  type FilePermissions,
   ifMissing,
-  isPlanted,
+  isUntrustedFile,
   MODE_BITS,
   MODE_PRIVATE,
-  NotSynced,
-  type Permissions,
+  NotSyncedError,
   replaceFile,
   targetOf,
 } from '../../platform/replace-file.ts'
@@ -57,7 +57,7 @@ export interface StagedFile {
   discard(): Promise<void>
 }
 
-interface Present extends Permissions {
+interface Present extends FilePermissions {
   readonly bytes: Buffer
 }
 
@@ -99,7 +99,7 @@ export async function removeFile(dest: string): Promise<void> {
 
 async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<StagedFile> {
   // Its owner, its mode or its link would decide who gets the text.
-  if ((await isPlanted(rule.dest)) && (await lstat(rule.dest)).uid !== rule.uid)
+  if ((await isUntrustedFile(rule.dest)) && (await lstat(rule.dest)).uid !== rule.uid)
     throw new Error('it belongs to another user, in a folder where anybody may create files: remove it, or set owner')
   const dest = await targetOf(rule.dest)
   if (rule.makesFolder === true) await mkdir(dirname(dest), { recursive: true })
@@ -108,7 +108,7 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
   const uid = rule.uid ?? present?.uid ?? process.geteuid?.() ?? 0
   const gid = rule.gid ?? present?.gid ?? process.getegid?.() ?? 0
   const draftPath = (target: string): string => join(dirname(target), `.${basename(target)}.${suffix}`)
-  const draft = await Draft.open(dest, {
+  const draft = await DraftFile.open(dest, {
     mode: rule.isPrivate === true ? MODE_PRIVATE : MODE_PUBLIC,
     permissions: { mode, uid, gid },
     draftPath,
@@ -118,12 +118,12 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
     if (rule.isSpare === true) await draft.file.chmod(MODE_PRIVATE)
     await draft.file.writeFile(bytes)
     // Sealing restores the mode, and `commit` does that for a spare.
-    await (rule.isSpare === true ? draft.file.sync() : draft.seal())
+    await (rule.isSpare === true ? draft.file.sync() : draft.finishWriting())
   } catch (error) {
     await discard()
     throw error
   }
-  const isOwned = draft.disowned !== undefined || (present?.uid === uid && present.gid === gid)
+  const isOwned = draft.chownFailure !== undefined || (present?.uid === uid && present.gid === gid)
   const same = present?.bytes.equals(bytes) === true && present.mode === mode && isOwned
   const asksOwner = rule.uid !== undefined || rule.gid !== undefined
   const replace = async (): Promise<string | undefined> => {
@@ -139,7 +139,7 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
       throw new RenderError('MUSTER_RENDER_WRITE', `cannot replace ${rule.dest}: ${messageOf(error)}`, error)
     }
   }
-  return { path: draft.path, same, disowned: asksOwner ? draft.disowned : undefined, replace, discard }
+  return { path: draft.path, same, disowned: asksOwner ? draft.chownFailure : undefined, replace, discard }
 }
 
 /** Of a file that is replaced. It is more than a template can write. */
@@ -156,6 +156,6 @@ async function look(dest: string): Promise<Present | undefined> {
 
 /** Some folders may not be opened for a sync, and some file systems refuse it. */
 function whyNotSynced(error: unknown): string {
-  if (error instanceof NotSynced) return error.message
+  if (error instanceof NotSyncedError) return error.message
   throw error
 }

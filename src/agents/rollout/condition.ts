@@ -1,6 +1,6 @@
 /** Whether a program works, apart from any trial. It changes only on evidence, so a restart neither cures a copy nor makes it sick. */
 import type { Vitals } from '../../lifecycle/types.ts'
-import { ownWords, type PublicReason, publicReason } from '../../platform/public-reason.ts'
+import { type PublicReason, publicReason, trustedReason } from '../../platform/public-reason.ts'
 
 /** Without a check, a new program counts as healthy after so long, or after the settle time if that is shorter. */
 const YOUNG_MS = 3_000
@@ -27,8 +27,8 @@ export class Condition {
   update({ upMs, exit, check, output = '' }: Vitals): void {
     const neededMs = this.hasCrashed ? this.#settleMs : Math.min(this.#settleMs, check === 'none' ? YOUNG_MS : 0)
     this.hasCrashed ||= exit !== undefined
-    if (exit !== undefined) this.fail(ownWords(exit))
-    else if (check === 'failing') this.fail(publicReason`the health check failed: ${ownWords(output)}`)
+    if (exit !== undefined) this.fail(trustedReason(exit))
+    else if (check === 'failing') this.fail(publicReason`the health check failed: ${trustedReason(output)}`)
     else if (check !== 'pending' && upMs >= neededMs) this.pass()
   }
 

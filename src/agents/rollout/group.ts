@@ -4,7 +4,7 @@
  * Owns: the wiring, and changing the lane when the agent comes to follow other paths.
  */
 
-import { ownWords } from '../../platform/public-reason.ts'
+import { trustedReason } from '../../platform/public-reason.ts'
 import { Debounce } from '../render/debounce.ts'
 import type { Wait } from '../render/duration.ts'
 import type { Follower } from '../render/follower.ts'
@@ -127,7 +127,7 @@ export class Group implements Stager {
       problem: () => problemOf(user),
       // The supervisor words its verdicts itself, and gets only the public reason of a check.
       judge: (forMs, signal) =>
-        supervisor.judge(forMs, signal).then((verdict) => (verdict === undefined ? undefined : ownWords(verdict))),
+        supervisor.judge(forMs, signal).then((verdict) => (verdict === undefined ? undefined : trustedReason(verdict))),
       vitals: () => (goodFiles?.isRestoring === true ? { upMs: 0, check: 'pending' } : supervisor.vitals),
       hasStarted: () => supervisor.starts > 0,
       mayBeRunning: () => supervisor.isRunning || !supervisor.hasProgram,

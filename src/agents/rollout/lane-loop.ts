@@ -8,9 +8,9 @@ import { ApiError, ClientError } from '../../client/errors.ts'
 import { TxnError } from '../../client/keys/changes.ts'
 import type { View } from '../../client/watch/follow.ts'
 import { NoStreams } from '../../client/watch/stream.ts'
-import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import { messageOf } from '../../platform/coded-error.ts'
+import { Sleeper } from '../../platform/sleeper.ts'
 import { type Lane, laneOf, lanesOf, rightsFor } from '../../rollout/records.ts'
 import type { CopyOptions } from './ports.ts'
 
@@ -21,7 +21,7 @@ const RETRY_MS_MAX = 10_000
 export class LaneLoop {
   readonly #options: CopyOptions
   readonly #directory: string
-  readonly #alarm = new Alarm()
+  readonly #alarm = new Sleeper()
   readonly #views = new Map<string, View>()
   #lanes: readonly Lane[] | undefined
   #problem = ''
@@ -32,7 +32,7 @@ export class LaneLoop {
   }
 
   poke(): void {
-    this.#alarm.poke()
+    this.#alarm.wake()
   }
 
   /** Until the signal aborts. Never rejects. @param look Gets its own lane and the others. */

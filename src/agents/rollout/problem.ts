@@ -1,5 +1,5 @@
 /** What the group is told when settings do not reach the program. The error itself may quote them, and stays in the log. */
-import { type Diagnosis, ownWords, type PublicReason, publicReason } from '../../platform/public-reason.ts'
+import { type Diagnosis, type PublicReason, publicReason, trustedReason } from '../../platform/public-reason.ts'
 import type { KeysUser } from '../render/keys.ts'
 
 const OTHER = publicReason`the settings cannot be applied`
@@ -14,6 +14,6 @@ const BY_CODE: ReadonlyMap<string | undefined, PublicReason> = new Map([
 
 export function problemOf({ problem, failedTemplate: template }: KeysUser): Diagnosis | undefined {
   if (problem === undefined) return undefined
-  const what = template ? publicReason`${ownWords(template.name)}: ${BY_CODE.get(template.code) ?? OTHER}` : OTHER
+  const what = template ? publicReason`${trustedReason(template.name)}: ${BY_CODE.get(template.code) ?? OTHER}` : OTHER
   return { reason: publicReason`${what}; see the log of that copy`, output: problem }
 }

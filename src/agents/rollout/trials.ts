@@ -4,7 +4,7 @@
  * The supervisor judges each, and this keeps the report. None of this needs the store, so a copy that is cut off still goes back.
  */
 import { once } from 'node:events'
-import { doubledMs, pause } from '../../platform/backoff.ts'
+import { exponentialDelayMs, pause } from '../../platform/backoff.ts'
 import type { Diagnosis, PublicReason } from '../../platform/public-reason.ts'
 import { isHealthy, isSick } from '../../rollout/queue.ts'
 import { isConfirmed, NO_ROUND, REASON_CHARS_MAX, type Report, type State } from '../../rollout/records.ts'
@@ -233,7 +233,7 @@ export class Trials {
     this.#abstention = {
       version,
       count,
-      untilMs: performance.now() + doubledMs(count, ABSTENTION_MS.max, ABSTENTION_MS.min),
+      untilMs: performance.now() + exponentialDelayMs(count, ABSTENTION_MS.max, ABSTENTION_MS.min),
     }
   }
 

@@ -8,7 +8,7 @@ import type { ClientError } from '../../client/errors.ts'
 import type { FollowTogetherOptions } from '../../client/watch/follow.ts'
 import { NoStreams } from '../../client/watch/stream.ts'
 import { pause } from '../../platform/backoff.ts'
-import { scaledToHeap } from '../../platform/heap-share.ts'
+import { scaledToHeap } from '../../platform/heap-scaling.ts'
 import type { FeedSource, FeedView } from '../render/feed.ts'
 
 /** Readers that come within this time begin one stream. */

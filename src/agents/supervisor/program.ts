@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { constants } from 'node:os'
 import { printable } from '../../platform/printable.ts'
-import { getsOwnGroup, ProcessTree } from '../../platform/process-tree.ts'
+import { needsOwnGroup, ProcessTree } from '../../platform/process-tree.ts'
 import { writeError } from '../../platform/standard-error.ts'
 
 const STATUS = { cannotRun: 126, notFound: 127, bySignal: 128 } as const
@@ -45,7 +45,7 @@ export class Program {
   }
 
   async #run(options: ProgramOptions, env: NodeJS.ProcessEnv): Promise<number> {
-    const { argv, hasOwnGroup = getsOwnGroup(), isService = false, leftoverMs = LEFTOVER_MS_DEFAULT } = options
+    const { argv, hasOwnGroup = needsOwnGroup(), isService = false, leftoverMs = LEFTOVER_MS_DEFAULT } = options
     const [command = '', ...args] = isService ? tiedToUs(argv) : argv
     const child = spawn(command, args, { stdio: 'inherit', env, detached: hasOwnGroup })
     const tree = child.pid === undefined ? undefined : new ProcessTree(child.pid, hasOwnGroup, isService)
@@ -55,8 +55,8 @@ export class Program {
       child.on('error', reject)
       child.once('exit', (code, signal) => resolve(code ?? STATUS.bySignal + (signal ? constants.signals[signal] : 0)))
     })
-    if (tree?.isEnding === true) await tree.gone(leftoverMs)
-    else if (isService) await tree?.gone(0)
+    if (tree?.isEnding === true) await tree.waitForExit(leftoverMs)
+    else if (isService) await tree?.waitForExit(0)
     this.#tree = undefined
     return status
   }

@@ -10,8 +10,8 @@ import {
   type StopRequest,
   type Vitals,
 } from '../../lifecycle/types.ts'
-import { TIMER_MS_MAX } from '../../platform/alarm.ts'
 import { printable } from '../../platform/printable.ts'
+import { TIMER_MS_MAX } from '../../platform/sleeper.ts'
 import { writeError } from '../../platform/standard-error.ts'
 import type { AgentLog } from '../log.ts'
 import type { Check, CheckResult } from '../register/checks/check.ts'
@@ -130,7 +130,7 @@ export class Supervisor {
     const program = this.#program
     await this.#until(() => !this.#life.isTooYoungToReload)
     if (program !== this.#program || this.#life.phase !== 'running') return false
-    program?.tree?.tell(signal)
+    program?.tree?.notify(signal)
     return true
   }
 

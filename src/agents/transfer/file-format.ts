@@ -15,7 +15,7 @@
  */
 
 import { JsonTokens } from '../../platform/json-tokens.ts'
-import type { Origin } from '../../platform/lineage.ts'
+import type { StateOrigin } from '../../platform/lineage.ts'
 import { TransferError } from './errors.ts'
 import { ALL_KEYS, type GuestRead } from './exposure.ts'
 import type { TreeNode } from './tree.ts'
@@ -27,7 +27,7 @@ export const LINE_BYTES_MAX = 64 * 1024 * 1024
 /** A node has a dozen, and the header one more for each pattern that guests may read. */
 const LINE_TOKENS_MAX = 1_000_000
 
-export interface ExportHeader extends Origin {
+export interface ExportHeader extends StateOrigin {
   /** Wall time, milliseconds since 1970: when the remaining times of the nodes were read. */
   readonly takenAtMs: number
   /** The subtree that was taken. */
@@ -117,7 +117,7 @@ export function parseBody(line: string, lineNumber: number): TreeNode | ExportFo
 }
 
 function parseLine(line: string, lineNumber: number): Readonly<Record<string, unknown>> {
-  if (new JsonTokens(line).exceed(LINE_TOKENS_MAX))
+  if (new JsonTokens(line).hasMoreThan(LINE_TOKENS_MAX))
     throw damaged(`line ${lineNumber} has more than ${LINE_TOKENS_MAX} tokens`)
   try {
     const fields: unknown = JSON.parse(line)

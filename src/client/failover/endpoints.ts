@@ -4,7 +4,7 @@
  * Owns: which URLs are on the list, which the client prefers, and what they said of their data. Leaves to others: the one in use (choice),
  * noticing failures (http), asking for the members (endpoint-sync).
  */
-import { doubledMs } from '../../platform/backoff.ts'
+import { exponentialDelayMs } from '../../platform/backoff.ts'
 import type { ClientTls } from '../transport/credentials.ts'
 import { Choice, ENDPOINTS_MAX } from './choice.ts'
 
@@ -52,7 +52,7 @@ export class Endpoints {
     this.#all = this.#isOrdered ? this.#given.map((url) => fresh(url, 0)) : ranked(this.#given, 0)
     this.#choice = new Choice(
       this.#all.map(({ url }) => url),
-      (failures) => doubledMs(failures, AWAY_MS_MAX, AWAY_MS_MIN),
+      (failures) => exponentialDelayMs(failures, AWAY_MS_MAX, AWAY_MS_MIN),
     )
   }
 

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import process from 'node:process'
 import type { Duplex } from 'node:stream'
-import { type ClusterIdentity, identityIn } from '../../platform/cluster-identity.ts'
+import { type ClusterIdentity, parseIdentityHeaders } from '../../platform/cluster-identity.ts'
 import { IdentityRefused } from '../transport/failures.ts'
 
 /** Answered without a login by muster and by etcd. */
@@ -34,5 +34,5 @@ export async function fetchIdentity(origin: string, socket: Duplex): Promise<Clu
   if (status !== 200 && status !== 404) throw new IdentityRefused(status, text)
   await released
   if (!socket.writable) throw new Error(`it closed the connection after GET ${MEMBERS}: it must support keep-alive`)
-  return identityIn(response.headers)
+  return parseIdentityHeaders(response.headers)
 }

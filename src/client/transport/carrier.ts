@@ -6,8 +6,8 @@
  */
 
 import type { Readable } from 'node:stream'
-import { type ClusterIdentity, identityIn } from '../../platform/cluster-identity.ts'
-import { scaledToHeap } from '../../platform/heap-share.ts'
+import { type ClusterIdentity, parseIdentityHeaders } from '../../platform/cluster-identity.ts'
+import { scaledToHeap } from '../../platform/heap-scaling.ts'
 import type { LoginVerdict } from '../errors.ts'
 import { ClientError, LOGIN_VERDICTS } from '../errors.ts'
 import { type Endpoints, originOf } from '../failover/endpoints.ts'
@@ -117,7 +117,7 @@ export async function openAnswer(
     const { status, headers, body } = await request(origin, path)
     const location = status > 300 && status < 400 ? elsewhere(headers['location'], origin + path) : undefined
     if (location === undefined || redirects >= REDIRECTS_MAX) {
-      const identity = identityIn(headers)
+      const identity = parseIdentityHeaders(headers)
       return {
         status,
         index: Number(headers['x-etcd-index'] ?? 0),

@@ -6,7 +6,7 @@
 
 import type { Socket } from 'node:net'
 import { buildConnector } from 'undici'
-import { hostNames } from '../../platform/host-names.ts'
+import { dnsCache } from '../../platform/dns-cache.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
 import type { ConnectionGuard } from '../failover/own-cluster.ts'
 import { CONNECT_MS_MAX, type Settings } from '../options.ts'
@@ -25,7 +25,7 @@ export type Connector = (
 
 /** @param timeout for TCP and TLS together, and again for the guard, in milliseconds; 0: the caller has its own. */
 export function connectorOf({ credentials, connect, guard }: Settings, timeout: number): Connector {
-  const options = { timeout, allowH2: false, keepAliveInitialDelay: KEEP_ALIVE_MS, lookup: hostNames.lookup }
+  const options = { timeout, allowH2: false, keepAliveInitialDelay: KEEP_ALIVE_MS, lookup: dnsCache.lookup }
   const plain = buildConnector(options)
   let secure: { readonly tls: ClientTls; readonly connector: buildConnector.connector } | undefined
   // A new connector has no TLS sessions, which would go on under the old certificate.
@@ -40,7 +40,7 @@ export function connectorOf({ credentials, connect, guard }: Settings, timeout: 
     const made = connect(origin)
     // Of a socket undici uses what every stream has. It is not ready to be called back at once.
     if (made !== undefined) return queueMicrotask(() => done(null, made as Socket))
-    await hostNames.prepare(origin, CONNECT_MS_MAX)
+    await dnsCache.prepare(origin, CONNECT_MS_MAX)
     const connector = target.protocol === 'https:' ? secureConnector() : plain
     // undici returns the socket, though its types do not say so.
     const socket: unknown = connector(target, (...outcome) => done(...withItsRefusal(outcome)))

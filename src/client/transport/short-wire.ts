@@ -8,7 +8,7 @@
 import { addAbortListener } from 'node:events'
 import type { Agent, IncomingMessage } from 'node:http'
 import process from 'node:process'
-import { hostNames } from '../../platform/host-names.ts'
+import { dnsCache } from '../../platform/dns-cache.ts'
 import { type Endpoints, originOf } from '../failover/endpoints.ts'
 import { CONNECT_MS_MAX, type Settings } from '../options.ts'
 import type { Ask } from './carrier.ts'
@@ -61,7 +61,7 @@ export class ShortWire implements Carrier {
         // An address of IPv6 stands in brackets in a URL, and nowhere else.
         ...{ host: hostname.replace(/^\[|\]$/g, ''), port: port || (isSecure ? 443 : 80), path, method },
         agent,
-        lookup: hostNames.lookup,
+        lookup: dnsCache.lookup,
         headers: {
           ...(trusted && ask.isAnonymous !== true && authorization !== undefined ? { authorization } : {}),
           ...this.#settings.credentials.explain,

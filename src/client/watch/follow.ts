@@ -8,7 +8,7 @@
  * happens meanwhile is queued, and makes one view. A queue that is full is thrown away and the tree read again.
  */
 import pMap from 'p-map'
-import { scaledToHeap } from '../../platform/heap-share.ts'
+import { scaledToHeap } from '../../platform/heap-scaling.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import { type ChangeJson, type EventJson, type NodeJson, parseEvent, plainEvent } from '../keys/node.ts'
 import type { Prefix } from '../keys/prefix.ts'

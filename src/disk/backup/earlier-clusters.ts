@@ -3,11 +3,11 @@
  *
  * Owns: that judgement, from heads alone. Leaves to others: the files (`folder.ts`).
  */
-import { discontinuity, type Origin } from '../../platform/lineage.ts'
+import { discontinuity, type StateOrigin } from '../../platform/lineage.ts'
 
 export interface NamedHead {
   readonly name: string
-  readonly head: Origin
+  readonly head: StateOrigin
 }
 
 /** The last snapshot of a cluster that later ones do not continue. */

@@ -6,7 +6,7 @@
 
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { UNFINISHED } from '../../platform/replace-file.ts'
+import { DRAFT_SUFFIX } from '../../platform/replace-file.ts'
 import { readHead } from './contents.ts'
 import { earlierClusters, type NamedHead } from './earlier-clusters.ts'
 import { type FormerCopy, keepAsFormer } from './former-copy.ts'
@@ -60,7 +60,7 @@ export async function keepEarlierClusters(folder: string): Promise<readonly Form
 export async function prune(folder: string, keep: number, wallMs: number): Promise<readonly string[]> {
   const old = (await snapshotsIn(folder)).slice(keep)
   const parts = (await readdir(folder)).filter((name) => {
-    return name.endsWith(UNFINISHED) && NAME.test(name.slice(0, -UNFINISHED.length))
+    return name.endsWith(DRAFT_SUFFIX) && NAME.test(name.slice(0, -DRAFT_SUFFIX.length))
   })
   const left: string[] = []
   for (const name of parts) {

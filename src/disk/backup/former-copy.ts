@@ -5,7 +5,7 @@
  */
 import { lstat, rename } from 'node:fs/promises'
 import { dirname, format, parse } from 'node:path'
-import { type Draft, ifMissing, UNFINISHED } from '../../platform/replace-file.ts'
+import { DRAFT_SUFFIX, type DraftFile, ifMissing } from '../../platform/replace-file.ts'
 import { syncFolder } from '../../platform/sync-folder.ts'
 
 export interface FormerCopy {
@@ -21,12 +21,12 @@ export interface FormerCopy {
  * @param whyKeep Judges that file. Undefined: it may be replaced. It is not called for a missing or empty file.
  */
 export async function commitCopy(
-  draft: Draft,
+  draft: DraftFile,
   whyKeep: (path: string) => Promise<string | undefined>,
 ): Promise<FormerCopy | undefined> {
-  await draft.seal()
+  await draft.finishWriting()
   // The draft has already decided which symlinks to follow.
-  const target = draft.path.slice(0, -UNFINISHED.length)
+  const target = draft.path.slice(0, -DRAFT_SUFFIX.length)
   const old = await lstat(target).catch(ifMissing)
   const why = old?.isFile() === true && old.size > 0 ? await whyKeep(target) : undefined
   const former = why === undefined ? undefined : await keepAsFormer(target, why)

@@ -7,7 +7,7 @@
 
 import { discontinuity } from '../../platform/lineage.ts'
 import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
-import { Draft } from '../../platform/replace-file.ts'
+import { DraftFile } from '../../platform/replace-file.ts'
 import { type Contents, readContents, readHead } from './contents.ts'
 import { commitCopy, type FormerCopy } from './former-copy.ts'
 
@@ -24,7 +24,7 @@ export interface Saving {
 /** @throws BackupError; what `bytes` throws; what the file system throws; the signal's reason. Nothing is left behind then. */
 export async function saveTo({ file, bytes, signal, onBytes, onFormer }: Saving): Promise<Contents> {
   refusePlugNPlay()
-  await using draft = await Draft.open(file)
+  await using draft = await DraftFile.open(file)
   for await (const piece of bytes) {
     signal.throwIfAborted()
     await draft.file.writeFile(piece)

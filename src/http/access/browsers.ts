@@ -1,7 +1,7 @@
 /**
  * Whether a request comes from a web browser.
  *
- * Owns: the signs. A page that reads from its own origin without TLS sends neither `Origin` nor `Sec-Fetch-Site`, and Firefox lets it
+ * Owns: the signs. A page that reads from its own origin without TLS sends neither `StateOrigin` nor `Sec-Fetch-Site`, and Firefox lets it
  * set `User-Agent`. So no one header tells, and several are looked at. Leaves to others: what follows from it (`host-whitelist.ts`).
  */
 import type { IncomingHttpHeaders } from 'node:http'

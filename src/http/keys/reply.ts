@@ -9,7 +9,7 @@ import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { ACCESS_UNCONFIRMED, ERRORS, ErrorCode } from '../../api.ts'
 import type { KeyQuestion } from '../../auth/access.ts'
-import { FOUNDING_HEADER } from '../../platform/cluster-identity.ts'
+import { INCARNATION_HEADER } from '../../platform/cluster-identity.ts'
 import type { CommandFailure } from '../../store/commands/outcome.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { Node } from '../../store/tree/node.ts'
@@ -131,7 +131,7 @@ export const STALE_HEADER = 'X-Muster-Stale-Ms'
 
 export function errorPairs({ clusterId, founding, freshness }: MemberPort, index: number): string[] {
   const pairs = ['Content-Type', 'application/json', 'X-Etcd-Cluster-Id', clusterId, 'X-Etcd-Index', `${index}`]
-  if (founding !== undefined) pairs.push(FOUNDING_HEADER, founding)
+  if (founding !== undefined) pairs.push(INCARNATION_HEADER, founding)
   if (freshness.isStale) pairs.push(STALE_HEADER, `${freshness.ageMs}`)
   return pairs
 }

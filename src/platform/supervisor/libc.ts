@@ -1,11 +1,9 @@
 /**
- * The few functions of the C library that Node.js has no words for.
- *
- * Owns: loading them through `node:ffi`, which Node.js has since 26.1. Leaves to others: what is done without them.
+ * Loads the few C library functions that Node.js has no API for, through `node:ffi` (Node.js 26.1 and later).
  */
 import process from 'node:process'
 
-/** Functions of the C library, with its types and answers. Each fails with a negative number. */
+/** C library functions, with their C types and return values. Each returns a negative number on failure. */
 export interface Libc {
   readonly socket: (domain: number, type: number, protocol: number) => number
   readonly sendto: (
@@ -21,16 +19,16 @@ export interface Libc {
   readonly recvmsg: (socket: number, header: Uint8Array, flags: number) => bigint
   readonly close: (descriptor: number) => number
   readonly waitpid: (pid: number, status: Uint8Array, options: number) => number
-  /** Not of the library: where a buffer's bytes are, for structs that point to them. */
+  /** Not a C library function. Returns a buffer's address, for structs that point to it. */
   readonly addressOf: (bytes: Uint8Array) => bigint
 }
 
-/** Undefined where this Node.js or this system cannot call them. */
+/** Returns undefined if this Node.js or this system cannot call the functions. */
 export async function loadLibc(): Promise<Libc | undefined> {
   if (process.platform !== 'linux') return undefined
   const emitWarning = process.emitWarning
   try {
-    // The module warns on standard error that it is experimental, which tells an operator nothing.
+    // The module prints a warning that it is experimental, which is of no use to an operator.
     process.emitWarning = () => {}
     const { dlopen, getRawPointer } = await import('node:ffi')
     const { functions } = dlopen(null, {

@@ -1,8 +1,8 @@
 /**
- * How much memory this process may use.
+ * Determines how much memory this process may use: the limit of the container, the service or the machine, and the part of it for V8's
+ * heap.
  *
- * Owns: reading the limit of the container, the service or the machine, and how much of it is for V8's heap. Leaves to others: raising V8's
- * limit (`bin/musterd/heap-limit.ts`), and what a member does with its memory (`server/health/memory-rules.ts`).
+ * `bin/musterd/heap-limit.ts` raises V8's limit, and `server/health/memory-rules.ts` budgets a member's memory.
  */
 import { totalmem } from 'node:os'
 import process from 'node:process'
@@ -12,20 +12,20 @@ import { cgroupLimitBytes } from './cgroup.ts'
 /** The rest is for code, buffers and LevelDB. `scripts/package/musterd.sh` has the same number. */
 export const HEAP_PERCENT = 80
 
-/** What the container or service allows, or else what the machine has. @param statedBytes by the operator, who knows better; 0: nothing. */
-export function allowedBytes(statedBytes = 0): number {
-  return Math.min(statedBytes || cgroupLimitBytes(), totalmem())
+/** The limit of the container or service, or else the machine's memory. @param configuredBytes The operator's override, or 0 for none. */
+export function allowedBytes(configuredBytes = 0): number {
+  return Math.min(configuredBytes || cgroupLimitBytes(), totalmem())
 }
 
-/** The options that Node.js was started with. The last of a kind counts, and V8 takes `_` for `-`. */
-export function nodeOptions(words: readonly string[] = process.execArgv): string {
-  return [process.env['NODE_OPTIONS'] ?? '', ...words].join(' ').replaceAll('_', '-')
+/** The options that Node.js was started with. The last occurrence of an option wins, and V8 treats `_` as `-`. */
+export function nodeOptions(args: readonly string[] = process.execArgv): string {
+  return [process.env['NODE_OPTIONS'] ?? '', ...args].join(' ').replaceAll('_', '-')
 }
 
-/** The same as `allowedBytes`, or less where V8's limit does not let the process use that much. */
-export function usableBytes(statedBytes = 0): number {
-  // V8 tells its limit only together with the young generation, which holds no keys. That matters where a small limit was chosen.
+/** Like `allowedBytes`, but lower if V8's heap limit keeps the process from using that much. */
+export function usableBytes(configuredBytes = 0): number {
+  // V8's reported limit includes the young generation, which holds no keys. That matters if a small limit was chosen.
   const chosen = [...nodeOptions().matchAll(/--max-old-space-size=([1-9]\d*)/g)].at(-1)?.[1]
   const heapBytes = Math.min(getHeapStatistics().heap_size_limit, Number(chosen ?? Number.POSITIVE_INFINITY) * 2 ** 20)
-  return Math.min(allowedBytes(statedBytes), Math.floor((heapBytes * 100) / HEAP_PERCENT))
+  return Math.min(allowedBytes(configuredBytes), Math.floor((heapBytes * 100) / HEAP_PERCENT))
 }

@@ -1,7 +1,7 @@
 /**
- * What systemd is told of this process: `Type=notify`, `STATUS=` and the watchdog.
+ * Sends sd_notify(3) messages to systemd: readiness (`Type=notify`), `STATUS=` and the watchdog.
  *
- * Owns: the datagrams, and that the watchdog hears of the event loop. Leaves to others: when which word is true. Source: sd_notify(3).
+ * The watchdog is fed from the event loop, so it detects a blocked loop.
  */
 import { spawn } from 'node:child_process'
 import process from 'node:process'
@@ -12,25 +12,25 @@ const SOCK_DGRAM = 2
 const SOCK_CLOEXEC = 0o2000000
 const MSG_DONTWAIT = 0x40
 const MSG_NOSIGNAL = 0x4000
-/** Bytes of a path in an address, and of the family before it. */
+/** The sizes of the path and of the family field in a Unix socket address. */
 const PATH_BYTES_MAX = 108
 const FAMILY_BYTES = 2
 
-/** Whoever started this process and waits for word of it. */
+/** The service manager that started this process and waits for its notifications. */
 export interface ServiceManager {
-  /** One or more assignments, such as `READY=1`, with line feeds between. Never fails: a service goes on without it. */
-  tell(state: string): void
+  /** Sends one or more assignments, such as `READY=1`, separated by line feeds. Never fails, since a service can run without them. */
+  notify(state: string): void
 }
 
-/** Undefined when nobody asked to be told. Begins to feed the watchdog, if there is one. */
+/** Returns undefined if no service manager expects notifications. Starts feeding the watchdog, if there is one. */
 export async function findServiceManager(environment: NodeJS.ProcessEnv): Promise<ServiceManager | undefined> {
   const address = environment['NOTIFY_SOCKET']
   if (address === undefined || !/^[/@]./.test(address)) return undefined
   const libc = await loadLibc()
-  const tell = libc === undefined ? tellByProgram : tellBySocket(libc, address)
-  const everyMs = watchdogMs(environment)
-  if (everyMs !== undefined) setInterval(() => tell('WATCHDOG=1'), everyMs).unref()
-  return { tell }
+  const notify = libc === undefined ? notifyByProgram : socketNotifier(libc, address)
+  const intervalMs = watchdogMs(environment)
+  if (intervalMs !== undefined) setInterval(() => notify('WATCHDOG=1'), intervalMs).unref()
+  return { notify }
 }
 
 /** Half of the time after which the watchdog ends a silent process, as sd_watchdog_enabled(3) advises. */
@@ -41,7 +41,7 @@ function watchdogMs(environment: NodeJS.ProcessEnv): number | undefined {
   return Math.max(1, Math.floor(limitUs / 2000))
 }
 
-function tellBySocket(libc: Libc, name: string): (state: string) => void {
+function socketNotifier(libc: Libc, name: string): (state: string) => void {
   const socket = libc.socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)
   const path = Buffer.from(name).subarray(0, PATH_BYTES_MAX)
   const address = Buffer.alloc(FAMILY_BYTES + path.length)
@@ -56,10 +56,10 @@ function tellBySocket(libc: Libc, name: string): (state: string) => void {
 }
 
 /**
- * Without the C library systemd's own program speaks for us. systemd believes it where the unit says `NotifyAccess=all`, or when this
- * process is root's.
+ * The fallback without the C library, which runs `systemd-notify`. systemd accepts its messages if the unit has `NotifyAccess=all`, or if
+ * this process runs as root.
  */
-function tellByProgram(state: string): void {
+function notifyByProgram(state: string): void {
   try {
     const child = spawn('systemd-notify', [`--pid=${process.pid}`, ...state.split('\n')], { stdio: 'ignore' })
     child.on('error', () => {})

@@ -1,24 +1,30 @@
-/** Whether systemd signals all processes of our unit at a stop. That is its default, and a signal does not say who else got it. */
+/**
+ * Finds out whether systemd signals all processes of this unit when it stops the unit. That is its default, and a signal does not reveal
+ * which other processes got it.
+ */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import process from 'node:process'
 
-const ANSWER_MS_MAX = 1_000
+const QUERY_TIMEOUT_MS = 1_000
 
-/** It will do so, and we are the unit's main process. */
+/** Whether systemd will signal all processes of the unit, and this is the unit's main process. */
 export function unitWillSignalAll(): boolean {
-  return process.env['SYSTEMD_EXEC_PID'] === String(process.pid) && askSystemd()?.has('KillMode=control-group') === true
+  return (
+    process.env['SYSTEMD_EXEC_PID'] === String(process.pid) &&
+    queryUnitProperties()?.has('KillMode=control-group') === true
+  )
 }
 
-/** It has just done so. */
+/** Whether systemd has just signalled all processes of the unit. */
 export function unitHasSignalledAll(): boolean {
-  // The same signal may hit the first systemctl.
-  const answer = askSystemd() ?? askSystemd()
-  return answer?.has('KillMode=control-group') === true && answer.has('SubState=stop-sigterm')
+  // Try twice, since the same signal may kill the first systemctl.
+  const properties = queryUnitProperties() ?? queryUnitProperties()
+  return properties?.has('KillMode=control-group') === true && properties.has('SubState=stop-sigterm')
 }
 
-/** Undefined: we are in no unit, or systemd does not answer. */
-function askSystemd(): ReadonlySet<string> | undefined {
+/** Returns undefined if this process is not in a unit, or systemd does not respond. */
+function queryUnitProperties(): ReadonlySet<string> | undefined {
   if (process.env['INVOCATION_ID'] === undefined) return undefined
   try {
     const [path = '', unit] =
@@ -26,7 +32,7 @@ function askSystemd(): ReadonlySet<string> | undefined {
     if (unit === undefined) return undefined
     const args = [path.includes('/user@') ? '--user' : '--system', 'show', '--property=KillMode,SubState', '--', unit]
     return new Set(
-      execFileSync('systemctl', args, { encoding: 'utf8', stdio: 'pipe', timeout: ANSWER_MS_MAX }).split('\n'),
+      execFileSync('systemctl', args, { encoding: 'utf8', stdio: 'pipe', timeout: QUERY_TIMEOUT_MS }).split('\n'),
     )
   } catch {
     return undefined

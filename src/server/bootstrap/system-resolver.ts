@@ -6,7 +6,7 @@
 
 import { Resolver as DnsResolver } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { hostNames } from '../../platform/host-names.ts'
+import { dnsCache } from '../../platform/dns-cache.ts'
 import type { Resolver } from './srv.ts'
 
 /** @param servers for tests; empty: those of the machine, and names by way of the system. */
@@ -21,7 +21,7 @@ export function systemResolver(servers: readonly string[] = []): Resolver {
     addresses: async (host) => {
       if (isIP(host) !== 0) return [host]
       if (servers.length > 0) return resolver.resolve4(host)
-      return (await hostNames.lookUp(host)).map(({ address }) => address)
+      return (await dnsCache.lookUp(host)).map(({ address }) => address)
     },
   }
 }

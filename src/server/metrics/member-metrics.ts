@@ -10,7 +10,7 @@ import { lastSnapshotMs, NOTE_KEY } from '../../disk/backup/last-snapshot.ts'
 import { DiskUsage } from '../../disk/usage.ts'
 import type { FreshnessView } from '../../http/ports.ts'
 import { ROOM_STAGES } from '../../peer/vitals.ts'
-import { hostNames } from '../../platform/host-names.ts'
+import { dnsCache } from '../../platform/dns-cache.ts'
 import type { Metrics } from '../../platform/metrics.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import type { MassExpiry } from '../catalog/mass-expiry.ts'
@@ -72,11 +72,11 @@ export function registerMetrics(metrics: Metrics, measured: MetricSources): void
   metrics.gauge(
     'muster_slow_host_names',
     'Names whose look-up took a second or more in the last ten minutes.',
-    () => hostNames.slowCount,
+    () => dnsCache.slowCount,
   )
   measureRenewals(metrics, measured.massExpiry)
   const counts = new ServiceCounts(measured.catalog, store.auth)
-  metrics.byReader((own, mayRead) => measureServices(own, counts.take(mayRead)))
+  metrics.registerPerScrape((own, mayRead) => measureServices(own, counts.take(mayRead)))
 }
 
 function measureRenewals(metrics: Metrics, watch: MetricSources['massExpiry']): void {

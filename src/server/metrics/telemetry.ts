@@ -30,7 +30,7 @@ export class Telemetry {
 
   /** A write to the disk took so many milliseconds. */
   synced(ms: number): void {
-    this.metrics.synced(ms)
+    this.metrics.observeSync(ms)
     this.stats.synced(ms)
   }
 

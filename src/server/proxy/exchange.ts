@@ -13,7 +13,7 @@ import type { OwnCluster } from '../../client/failover/own-cluster.ts'
 import { Stranger } from '../../client/transport/failures.ts'
 import { isOfBrowser } from '../../http/access/browsers.ts'
 import { send, sendMessage } from '../../http/response/send.ts'
-import { type ClusterIdentity, identityIn } from '../../platform/cluster-identity.ts'
+import { type ClusterIdentity, parseIdentityHeaders } from '../../platform/cluster-identity.ts'
 import { requestHeaders, responseHeaders, withHostForwarded } from './headers.ts'
 
 /** A request body goes out in pieces of so many bytes, so that a member that takes none is noticed. */
@@ -136,7 +136,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
     const raw = controller.rawHeaders
     const pairs = Array.isArray(raw) ? responseHeaders(raw) : []
     const begin = (): void => this.#begin(status, statusText, pairs)
-    const seen = identityIn(headers)
+    const seen = parseIdentityHeaders(headers)
     if (this.#cluster?.matches(this.#urls[this.#at] as string, seen) === false)
       void this.#judge(controller, seen, begin)
     else begin()

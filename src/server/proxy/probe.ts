@@ -4,7 +4,7 @@
  * Owns: the request and its limit of time. Leaves to others: when to ask, and what follows (`failover.ts`).
  */
 import type { Dispatcher } from 'undici'
-import { type ClusterIdentity, identityIn } from '../../platform/cluster-identity.ts'
+import { type ClusterIdentity, parseIdentityHeaders } from '../../platform/cluster-identity.ts'
 import { PASSED_HEADER } from './headers.ts'
 
 export interface Probed {
@@ -25,7 +25,7 @@ export function probe(member: Dispatcher, path: string, proxyId: string, msMax: 
     member.request({ method: 'GET', path, headers: [PASSED_HEADER, proxyId], signal }).then(
       ({ statusCode, headers, body }) => {
         body.dump().catch(() => {})
-        done({ status: statusCode, identity: identityIn(headers) })
+        done({ status: statusCode, identity: parseIdentityHeaders(headers) })
       },
       () => done(undefined),
     )

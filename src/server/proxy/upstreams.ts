@@ -11,7 +11,7 @@ import { buildConnector, type Dispatcher, Pool } from 'undici'
 import type { ConnectionGuard } from '../../client/failover/own-cluster.ts'
 import { CONNECT_MS_MAX } from '../../client/options.ts'
 import { onceChecked } from '../../client/transport/connector.ts'
-import { hostNames } from '../../platform/host-names.ts'
+import { dnsCache } from '../../platform/dns-cache.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
 
 /** TLS towards the members: what is asked of `tls/`. Asked for each connection, since certificates change. */
@@ -108,7 +108,7 @@ export class Upstreams {
     const { dialMsMax, tls, guard } = this.#options
     const origin = `${target.protocol}//${target.host}`
     const secure = target.protocol === 'https:' ? verifyingOptions(tls?.connectOptions()) : undefined
-    const connect = buildConnector({ ...secure, lookup: hostNames.lookup, timeout: dialMsMax, allowH2: false })
+    const connect = buildConnector({ ...secure, lookup: dnsCache.lookup, timeout: dialMsMax, allowH2: false })
     const connected: buildConnector.Callback = (...answer) => {
       const [error, socket] = answer
       if (error === null) {
@@ -117,7 +117,7 @@ export class Upstreams {
       }
       done(...answer)
     }
-    hostNames
+    dnsCache
       .prepare(origin, dialMsMax || undefined)
       .then(() => connect(target, guard ? onceChecked(guard, origin, CONNECT_MS_MAX, connected) : connected))
       .catch((error: Error) => done(error, null))

@@ -4,8 +4,8 @@
  * Owns: the loop, the time limit of each look, looking more often until the first success. Leaves to others: one look, counting.
  */
 import type { Health } from '../../../lifecycle/types.ts'
-import { Alarm } from '../../../platform/alarm.ts'
 import { isSameDiagnosis } from '../../../platform/public-reason.ts'
+import { Sleeper } from '../../../platform/sleeper.ts'
 import type { Semaphore } from '../semaphore.ts'
 import type { Check, CheckResult, CheckTarget } from './check.ts'
 import { checkCommand } from './command-check.ts'
@@ -27,7 +27,7 @@ export class Checker {
   readonly #onChange: ((result: CheckResult) => void) | undefined
   readonly #onEach: ((health: Health) => void) | undefined
   readonly #over = new AbortController()
-  readonly #alarm = new Alarm()
+  readonly #alarm = new Sleeper()
   readonly #running: Promise<void>
   readonly #firstLook = Promise.withResolvers<void>()
   #told: { readonly result?: CheckResult; readonly pauseMs: number; readonly atMs: number } = { pauseMs: 0, atMs: 0 }
@@ -60,13 +60,13 @@ export class Checker {
   }
 
   checkNow(): void {
-    this.#alarm.poke()
+    this.#alarm.wake()
   }
 
   /** Ends the look under way; resolves when nothing runs any more. */
   close(): Promise<void> {
     this.#over.abort()
-    this.#alarm.poke()
+    this.#alarm.wake()
     return this.#running
   }
 

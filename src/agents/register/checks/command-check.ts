@@ -3,8 +3,8 @@
  *
  * Owns: what the end of a run means for the check. Leaves to others: the run (`platform/shell-command.ts`).
  */
-import { ownWords, type PublicReason, publicReason } from '../../../platform/public-reason.ts'
-import { runShell, type ShellEnd } from '../../../platform/shell-command.ts'
+import { type PublicReason, publicReason, trustedReason } from '../../../platform/public-reason.ts'
+import { runShell, type ShellOutcome } from '../../../platform/shell-command.ts'
 import type { CheckResult } from './check.ts'
 
 /** Characters of its output that are kept, the last ones; the rest is read and dropped. */
@@ -18,10 +18,10 @@ export async function checkCommand(command: string, signal: AbortSignal): Promis
   return { status: 'critical', reason: reasonFor(end, signal.aborted), output: 'why' in end ? end.why : output }
 }
 
-function reasonFor(end: ShellEnd, isLate: boolean): PublicReason {
+function reasonFor(end: ShellOutcome, isLate: boolean): PublicReason {
   if (end.kind === 'stuck') return publicReason`timed out, and cannot be killed`
   if (end.kind === 'refused') return publicReason`not started: too many earlier runs cannot be killed`
   if (end.kind !== 'exited') return publicReason`cannot be started`
   if (isLate) return publicReason`timed out`
-  return end.code === null ? ownWords(`${end.by}`) : publicReason`exit status ${end.code}`
+  return end.code === null ? trustedReason(`${end.by}`) : publicReason`exit status ${end.code}`
 }

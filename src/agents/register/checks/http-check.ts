@@ -9,7 +9,7 @@ import { once } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'
 import https, { type RequestOptions } from 'node:https'
 import { isUnknownCa } from '../../../client/transport/tls-failures.ts'
-import { hostNames } from '../../../platform/host-names.ts'
+import { dnsCache } from '../../../platform/dns-cache.ts'
 import { type Diagnosis, diagnosisOf, publicReason } from '../../../platform/public-reason.ts'
 import { verifyingOptions } from '../../../platform/tls-trust.ts'
 import type { CheckResult } from './check.ts'
@@ -34,7 +34,7 @@ async function statusOf(target: HttpTarget, signal: AbortSignal): Promise<number
   const url = Object.assign(new URL(target.url), { username: '', password: '' })
   const host = serverName === undefined ? {} : { host: url.port === '' ? serverName : `${serverName}:${url.port}` }
   const headers = { 'user-agent': 'muster-check', connection: 'close', ...host, ...target.headers }
-  const options = { method, headers, signal, agent: false, lookup: hostNames.lookupInstance }
+  const options = { method, headers, signal, agent: false, lookup: dnsCache.lookupInstance }
   const request =
     url.protocol === 'https:' ? https.request(url, { ...options, ...tlsOf(target) }) : http.request(url, options)
   try {

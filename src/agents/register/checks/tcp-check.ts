@@ -5,14 +5,14 @@
  */
 
 import { connect } from 'node:net'
-import { hostNames } from '../../../platform/host-names.ts'
+import { dnsCache } from '../../../platform/dns-cache.ts'
 import { type Diagnosis, diagnosisOf, publicReason } from '../../../platform/public-reason.ts'
 import type { CheckResult } from './check.ts'
 
 /** Connects once. Never rejects. */
 export function checkTcp(host: string, port: number, signal: AbortSignal): Promise<CheckResult> {
   return new Promise((done) => {
-    const socket = connect({ host, port, lookup: hostNames.lookupInstance })
+    const socket = connect({ host, port, lookup: dnsCache.lookupInstance })
     const finish = (status: CheckResult['status'], diagnosis: Diagnosis): void => {
       signal.removeEventListener('abort', late)
       socket.destroy()

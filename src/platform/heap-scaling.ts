@@ -1,4 +1,4 @@
-/** Limits on input that shrink with the heap, so that a small process refuses what it could not hold. */
+/** Scales input limits down with the heap size, so that a small process refuses input that it could not hold. */
 import { getHeapStatistics } from 'node:v8'
 
 const HEAP_GIB = getHeapStatistics().heap_size_limit / 2 ** 30
