@@ -1,11 +1,11 @@
 /**
- * Cyclic redundancy checks of 32 bits over a part of a buffer.
+ * Computes 32-bit CRCs over a range of a buffer.
  *
- * Owns: the arithmetic, eight bytes a step from eight tables (1.3 GB/s, where one table makes 0.4). Node.js has only one polynomial, and
- * calling it costs more than summing a short row here.
+ * It uses slicing-by-8: eight bytes per step from eight tables (1.3 GB/s, against 0.4 with one table). Node.js offers only one polynomial,
+ * and its call overhead exceeds the cost of checksumming a short row here.
  */
 
-/** At `256 * n + b`: what a byte `b` does to the sum when `n` bytes follow it in the step. */
+/** Entry `256 * n + b` is the contribution of byte `b` to the CRC when `n` bytes follow it in the step. */
 export function crcTables(polynomial: number): Int32Array {
   const tables = new Int32Array(8 * 256)
   for (let byte = 0; byte < 256; byte += 1) {
@@ -24,12 +24,12 @@ export function crcTables(polynomial: number): Int32Array {
 export const CRC32 = crcTables(0xedb88320)
 
 /**
- * The sum of `bytes` from `from` up to, but not including, `to`. It is signed, which V8 keeps without an object.
+ * The CRC of `bytes` in the range [`from`, `to`). The result is signed, so that V8 does not allocate a heap number.
  *
- * @param before the sum of what comes in front of them.
+ * @param initial The CRC of the preceding bytes.
  */
-export function crc(tables: Int32Array, bytes: Uint8Array, from: number, to: number, before: number): number {
-  let sum = ~before
+export function crc(tables: Int32Array, bytes: Uint8Array, from: number, to: number, initial: number): number {
+  let sum = ~initial
   let at = from
   // Indexes stay within the arrays, so no element is undefined; a check for it here would cost half of the speed.
   for (; at + 8 <= to; at += 8) {

@@ -1,11 +1,9 @@
 /**
- * The data directory of a member, up to a storage of the present format that this process alone may use.
+ * Opens a member's data directory: checks that it belongs to muster, locks it, and migrates an older format to the current one.
  *
- * Owns: whether the directory is ours, the lock, the format, and the switch from an older one. Leaves to others: what is in the storage
- * (`storage.ts`), reading older formats (`formats/`).
- *
- * The folder `db` is itself a LevelDB, as it was in every release. Now it holds one row, the number of the format. So all releases take the
- * same lock, and an older one says that a newer one wrote the data. The storage is the folder `store` in it.
+ * The folder `db` is itself a LevelDB, as it was in every release. It now holds a single row, the format version. So all releases take the
+ * same lock, and an older release reports that a newer one wrote the data. The storage (`storage.ts`) is in the subfolder `store`. Older
+ * formats are read in `formats/`.
  */
 
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
@@ -13,55 +11,59 @@ import { basename, join } from 'node:path'
 import { refusePlugNPlay } from '../platform/plug-n-play.ts'
 import { syncFolder } from '../platform/sync-folder.ts'
 import { StoreError } from '../store/errors.ts'
-import { ANY_KEY, dataDamaged, fileUnreadable, isDamage, isDiskFull, isLocked, openFailed } from './errors.ts'
-import type { OldDatabase } from './formats/migration.ts'
-import { appendRow, LOCKING_FOLDER, type Survey, survey, whileLocked } from './formats/old-database.ts'
-import { mend } from './formats/repair.ts'
-import { makeRoomToStart } from './garbage.ts'
-import { type LevelDb, levelAt } from './leveldb/level-table.ts'
-import { type CheckedFiles, CURRENT, checkFiles, namesIn, type Place } from './leveldb/verify.ts'
+import { ANY_KEY_LOST, dataDamaged, fileUnreadable, isDamage, isDiskFull, isLocked, openFailed } from './errors.ts'
+import type { LegacyDatabase } from './formats/migration.ts'
+import { appendRow, type DbSummary, LOCKING_FOLDER, summarizeDb, whileLocked } from './formats/old-database.ts'
+import { applyRepair } from './formats/repair.ts'
+import { freeSpaceForStart } from './garbage.ts'
+import { createLevelDb, type LevelDb } from './leveldb/checkpoint-db.ts'
+import { type CheckedFiles, CURRENT, checkFiles, type DbLocation, namesIn } from './leveldb/verify.ts'
 import { systemFiles } from './system-files.ts'
 import { MARK_FILE, readMark } from './wal/sync-mark.ts'
 
-/** 1: rows in LevelDB. 2: with checksums, behind a ring. 3: a log of our own, and LevelDB as its checkpoint. 4: with rows of deadlines. */
+/**
+ * 1: rows in LevelDB. 2: adds checksums and a write-ahead ring file. 3: our own log, with LevelDB as its checkpoint. 4: adds deadline rows.
+ */
 const FORMAT_VERSION = 4
-/** Data from this format on are read as they are, and only get the new number. */
+/** Data in this format or later need no migration. Only the version number is updated. */
 const FORMAT_WITH_STORAGE = 3
 export const FORMAT_KEY: Buffer = Buffer.from('f')
 
 const FORMAT_VALUE = Buffer.from([0, 0, 0, FORMAT_VERSION])
 const FOLDER = 'db'
 export const STORE_FOLDER = join(FOLDER, 'store')
-/** Where the storage is until the row of the format says that it counts. */
-const UNFINISHED = `${STORE_FOLDER}.new`
+/** A new storage is built here, and becomes valid when the format row is written. */
+const STAGING_FOLDER = `${STORE_FOLDER}.new`
 
-/** What a fresh volume or a desktop may leave in an empty directory. */
-const HARMLESS = /^(lost\+found|\..*)$/
-/** The files of `db` itself, but for its lock. The last two are those of format 2. */
-const OWN_FILE = /^(CURRENT|LOG(\.old)?|MANIFEST-\d+|\d+\.(ldb|sst|log|dbtmp)|RING|SYNCED)$/
+/** Files that a fresh volume or a desktop environment may leave in an otherwise empty directory. */
+const IGNORED_FILE = /^(lost\+found|\..*)$/
+/** The files of `db` itself, except its lock file. The last two belong to format 2. */
+const DB_FILE = /^(CURRENT|LOG(\.old)?|MANIFEST-\d+|\d+\.(ldb|sst|log|dbtmp)|RING|SYNCED)$/
 
-/** Makes a storage in `folder`, from `directory` on: of the old database, or an empty one. */
-export type MakeStore = (folder: string, old: OldDatabase | undefined) => Promise<void>
+/** Creates a storage in `folder`, which is relative to the data directory. The storage is filled from the old database, if there is one. */
+export type MakeStore = (folder: string, old: LegacyDatabase | undefined) => Promise<void>
 
 /**
- * Takes the lock on `directory`, which is made (for this user only) when it does not exist. `STORE_FOLDER` is there afterwards.
+ * Locks `directory`, and creates it (accessible to this user only) if it does not exist. `STORE_FOLDER` exists afterwards.
  *
- * @returns what holds the lock until it is closed.
+ * @returns the LevelDB handle that holds the lock until it is closed.
  * @throws StoreError with one sentence for the user; see `Database.open`.
  */
 export async function lockDirectory(directory: string, makeStore: MakeStore): Promise<LevelDb> {
   refusePlugNPlay()
   await prepareDirectory(directory)
-  const place = { directory, folder: FOLDER }
-  const has = async (folder: string): Promise<boolean> => (await namesIn(place)).includes(basename(folder))
+  const location = { directory, folder: FOLDER }
+  const has = async (folder: string): Promise<boolean> => (await namesIn(location)).includes(basename(folder))
   const lock = async (): Promise<LevelDb> =>
-    ((await has(STORE_FOLDER)) ? await openCurrent(place) : await bringUp(place, makeStore)) ?? renew(place)
+    ((await has(STORE_FOLDER)) ? await openCurrent(location) : await createOrMigrate(location, makeStore)) ??
+    recreateDb(location)
   try {
     return await lock().catch(async (error: unknown) => {
-      // LevelDB writes a few small files before it lets anybody keep its lock.
+      // LevelDB has to write a few small files before it opens and holds its lock.
       if (!isDiskFull(error)) throw error
-      if (await has(STORE_FOLDER)) await makeRoomToStart(systemFiles(directory, STORE_FOLDER), () => checkLock(place))
-      else if (await has(UNFINISHED)) await checkLock(place).then(() => discardUnfinished(place))
+      if (await has(STORE_FOLDER))
+        await freeSpaceForStart(systemFiles(directory, STORE_FOLDER), () => checkLock(location))
+      else if (await has(STAGING_FOLDER)) await checkLock(location).then(() => discardStaged(location))
       else throw error
       return lock()
     })
@@ -70,113 +72,124 @@ export async function lockDirectory(directory: string, makeStore: MakeStore): Pr
   }
 }
 
-/** Undefined: `db` has to be made anew, since it is damaged, or still has its old rows or its old number. The storage does not depend on it. */
-async function openCurrent(place: Place): Promise<LevelDb | undefined> {
-  const checked = await look(place, true).catch((error: unknown) => {
+/**
+ * Returns undefined if `db` must be recreated, because it is damaged or still has old rows or an old version. The storage does not depend
+ * on `db`.
+ */
+async function openCurrent(location: DbLocation): Promise<LevelDb | undefined> {
+  const checked = await checkDbFiles(location, true).catch((error: unknown) => {
     if (!isDamage(error)) throw error
   })
-  if (checked === undefined || checked.isNew || checked.mendings.length > 0) return undefined
-  const found = await survey(place)
-  const version = versionOf(place, found)
+  if (checked === undefined || checked.isNew || checked.repairs.length > 0) return undefined
+  const found = await summarizeDb(location)
+  const version = versionOf(location, found)
   if (version !== undefined && version < FORMAT_WITH_STORAGE) {
     throw new StoreError(
       'MUSTER_DATA_DIR_UNUSABLE',
-      `cannot open the data in "${place.directory}": ${FOLDER} holds data of format ${version}, and ${STORE_FOLDER} holds others. An old copy ` +
+      `cannot open the data in "${location.directory}": ${FOLDER} holds data of format ${version}, and ${STORE_FOLDER} holds others. An old copy ` +
         'was put over newer data, or an older muster has run here. Put one complete copy into an empty directory',
     )
   }
   const isCurrent = version === FORMAT_VERSION && found.rowCount === 1
-  return isCurrent ? keptIf(place, false, (db) => db.has(FORMAT_KEY)) : undefined
+  return isCurrent ? openDbIf(location, false, (db) => db.has(FORMAT_KEY)) : undefined
 }
 
-/** As `openCurrent`, where there is no storage yet. */
-async function bringUp(place: Place, makeStore: MakeStore): Promise<LevelDb | undefined> {
-  const { directory } = place
+/** Like `openCurrent`, for a directory that has no storage yet. */
+async function createOrMigrate(location: DbLocation, makeStore: MakeStore): Promise<LevelDb | undefined> {
+  const { directory } = location
   const folder = join(directory, FOLDER)
-  const noted = await readMark(folder).catch((error: unknown) => {
+  const mark = await readMark(folder).catch((error: unknown) => {
     throw fileUnreadable(directory, join(FOLDER, MARK_FILE), error)
   })
-  const { isNew, mendings } = await look(place, noted === undefined)
-  if (isNew && noted !== undefined && noted.count > 0) {
-    throw dataDamaged(directory, { file: FOLDER, what: `it is empty, and had ${noted.count} writes`, missing: ANY_KEY })
+  const { isNew, repairs } = await checkDbFiles(location, mark === undefined)
+  if (isNew && mark !== undefined && mark.count > 0) {
+    throw dataDamaged(directory, {
+      file: FOLDER,
+      what: `it is empty, and had ${mark.count} writes`,
+      missing: ANY_KEY_LOST,
+    })
   }
-  if (!isNew || mendings.length > 0) await checkLock(place)
-  for (const mending of mendings) await mend(folder, mending)
-  if (!isNew && (await whileLocked(place, () => convert(place, makeStore)))) return undefined
-  return keptIf(place, isNew, async (db) => {
-    await build(
-      place,
-      () => makeStore(UNFINISHED, undefined),
+  if (!isNew || repairs.length > 0) await checkLock(location)
+  for (const repair of repairs) await applyRepair(folder, repair)
+  if (!isNew && (await whileLocked(location, () => migrateIfNeeded(location, makeStore)))) return undefined
+  return openDbIf(location, isNew, async (db) => {
+    await stageStorage(
+      location,
+      () => makeStore(STAGING_FOLDER, undefined),
       () => putFormat(db),
     )
-    await finish(place)
+    await promoteStaged(location)
     return true
   })
 }
 
-/** Migrates `db`, or ends a migration that was cut short. False: it has no rows. */
-async function convert(place: Place, makeStore: MakeStore): Promise<boolean> {
-  const found = await survey(place)
-  const version = versionOf(place, found)
+/** Migrates `db`, or completes an interrupted migration. Returns false if `db` has no rows. */
+async function migrateIfNeeded(location: DbLocation, makeStore: MakeStore): Promise<boolean> {
+  const found = await summarizeDb(location)
+  const version = versionOf(location, found)
   if (version === undefined) return false
   if (version < FORMAT_WITH_STORAGE) {
-    await build(
-      place,
-      () => makeStore(UNFINISHED, { ...found, place, version }),
-      () => appendRow(place, FORMAT_KEY, FORMAT_VALUE),
+    await stageStorage(
+      location,
+      () => makeStore(STAGING_FOLDER, { ...found, place: location, version }),
+      () => appendRow(location, FORMAT_KEY, FORMAT_VALUE),
     )
-  } else if (!(await namesIn(place)).includes(basename(UNFINISHED))) {
-    throw dataDamaged(place.directory, { file: STORE_FOLDER, what: 'it is missing', missing: ANY_KEY })
+  } else if (!(await namesIn(location)).includes(basename(STAGING_FOLDER))) {
+    throw dataDamaged(location.directory, { file: STORE_FOLDER, what: 'it is missing', missing: ANY_KEY_LOST })
   }
-  await finish(place)
+  await promoteStaged(location)
   return true
 }
 
-async function build(place: Place, make: () => Promise<void>, writeFormat: () => Promise<void>): Promise<void> {
-  const { directory, folder } = place
-  const unfinished = join(directory, UNFINISHED)
-  await rm(unfinished, { recursive: true, force: true })
-  await mkdir(unfinished, { mode: 0o700 })
+async function stageStorage(
+  location: DbLocation,
+  make: () => Promise<void>,
+  writeFormat: () => Promise<void>,
+): Promise<void> {
+  const { directory, folder } = location
+  const staging = join(directory, STAGING_FOLDER)
+  await rm(staging, { recursive: true, force: true })
+  await mkdir(staging, { mode: 0o700 })
   try {
     await make()
     await Promise.all([syncFolder(join(directory, folder)), syncFolder(directory)])
     // From here on older releases refuse the directory, so nothing can be added to the old rows any more.
     await writeFormat()
   } catch (error) {
-    // The older release may need the room. The first error is the one that says why.
-    await discardUnfinished(place).catch(() => {})
+    // The older release may need the disk space. Ignore cleanup errors, since the original error explains the failure.
+    await discardStaged(location).catch(() => {})
     throw error
   }
 }
 
-async function finish({ directory, folder }: Place): Promise<void> {
-  await rename(join(directory, UNFINISHED), join(directory, STORE_FOLDER))
+async function promoteStaged({ directory, folder }: DbLocation): Promise<void> {
+  await rename(join(directory, STAGING_FOLDER), join(directory, STORE_FOLDER))
   await syncFolder(join(directory, folder))
 }
 
-/** Unless the row of the format says that it counts. */
-async function discardUnfinished(place: Place): Promise<void> {
-  if ((versionOf(place, await survey(place)) ?? 0) >= FORMAT_WITH_STORAGE) return
-  await rm(join(place.directory, UNFINISHED), { recursive: true, force: true })
+/** Deletes the staged storage, unless the format row has already made it valid. */
+async function discardStaged(location: DbLocation): Promise<void> {
+  if ((versionOf(location, await summarizeDb(location)) ?? 0) >= FORMAT_WITH_STORAGE) return
+  await rm(join(location.directory, STAGING_FOLDER), { recursive: true, force: true })
 }
 
-/** Replaces `db` by one that holds the row of the format and nothing else. */
-async function renew(place: Place): Promise<LevelDb> {
-  const folder = join(place.directory, place.folder)
-  await checkLock(place)
-  const names = (await readdir(folder)).filter((name) => OWN_FILE.test(name) || name === LOCKING_FOLDER)
-  // This one first: without the journal that has the row of the format, the rest could pass for older data.
+/** Replaces `db` with a LevelDB that holds only the format row. */
+async function recreateDb(location: DbLocation): Promise<LevelDb> {
+  const folder = join(location.directory, location.folder)
+  await checkLock(location)
+  const names = (await readdir(folder)).filter((name) => DB_FILE.test(name) || name === LOCKING_FOLDER)
+  // Delete CURRENT first: without the journal that has the format row, the remaining files could be mistaken for older data.
   for (const name of [CURRENT, ...names]) await rm(join(folder, name), { recursive: true, force: true })
-  return (await keptIf(place, true, (db) => putFormat(db).then(() => true))) as LevelDb
+  return (await openDbIf(location, true, (db) => putFormat(db).then(() => true))) as LevelDb
 }
 
-/** Opens `db`, and closes it again unless `use` answers true. */
-async function keptIf(
-  place: Place,
+/** Opens `db`, and closes it again unless `use` returns true. */
+async function openDbIf(
+  location: DbLocation,
   isNew: boolean,
   use: (db: LevelDb) => Promise<boolean>,
 ): Promise<LevelDb | undefined> {
-  const db = levelAt(place, { createIfMissing: isNew })
+  const db = createLevelDb(location, { createIfMissing: isNew })
   let isKept = false
   try {
     await db.open()
@@ -187,11 +200,11 @@ async function keptIf(
   }
 }
 
-/** Undefined: it has no rows. */
-function versionOf({ directory }: Place, { headRows, rowCount }: Survey): number | undefined {
-  const format = headRows.get(FORMAT_KEY.toString('latin1'))
+/** Returns undefined if the database has no rows. */
+function versionOf({ directory }: DbLocation, { metaRows, rowCount }: DbSummary): number | undefined {
+  const format = metaRows.get(FORMAT_KEY.toString('latin1'))
   if (format === undefined) {
-    if (rowCount > 0) throw foreign(directory, [FOLDER])
+    if (rowCount > 0) throw foreignDirectoryError(directory, [FOLDER])
     return undefined
   }
   const version = format.length === 4 ? format.readUInt32BE() : Number.NaN
@@ -211,7 +224,8 @@ async function prepareDirectory(directory: string): Promise<void> {
   try {
     await mkdir(directory, { recursive: true, mode: 0o700 })
     found = await readdir(directory)
-    if (found.some((name) => !HARMLESS.test(name)) && !found.includes(FOLDER)) throw foreign(directory, found)
+    if (found.some((name) => !IGNORED_FILE.test(name)) && !found.includes(FOLDER))
+      throw foreignDirectoryError(directory, found)
     await mkdir(join(directory, FOLDER), { recursive: true, mode: 0o700 })
   } catch (error) {
     if (error instanceof StoreError) throw error
@@ -223,7 +237,7 @@ async function prepareDirectory(directory: string): Promise<void> {
   }
 }
 
-function foreign(directory: string, found: readonly string[]): StoreError {
+function foreignDirectoryError(directory: string, found: readonly string[]): StoreError {
   const etcd = found.includes('member') ? ', it looks like a data directory of etcd' : ''
   return new StoreError(
     'MUSTER_DATA_DIR_FOREIGN',
@@ -231,27 +245,27 @@ function foreign(directory: string, found: readonly string[]): StoreError {
   )
 }
 
-/** Checks the files. Where another process has them open they change meanwhile, and look damaged. */
-async function look(place: Place, mayLackEnds: boolean): Promise<CheckedFiles> {
-  const check = (): Promise<CheckedFiles> => checkFiles(place, mayLackEnds)
+/** Checks the files of `db`. If another process has them open, they can change during the check and appear damaged. */
+async function checkDbFiles(location: DbLocation, allowTornEnd: boolean): Promise<CheckedFiles> {
+  const check = (): Promise<CheckedFiles> => checkFiles(location, allowTornEnd)
   try {
     return await check()
   } catch (error) {
     if (!isDamage(error)) throw error
-    await checkLock(place)
+    await checkLock(location)
     // That process may have ended while the files were read.
     return check()
   }
 }
 
 /** @throws StoreError MUSTER_DATA_DIR_LOCKED when another process has the database open. */
-async function checkLock(place: Place): Promise<void> {
-  // LevelDB takes its lock first, and then finds one of these two conditions broken, whatever there is.
-  const db = levelAt(place, { createIfMissing: false, errorIfExists: true })
+async function checkLock(location: DbLocation): Promise<void> {
+  // LevelDB takes its lock first. It then always fails on one of these two options, so it never opens the database.
+  const db = createLevelDb(location, { createIfMissing: false, errorIfExists: true })
   const error = await db.open().then(
     () => undefined,
     (reason: unknown) => reason,
   )
   await db.close()
-  if (isLocked(error)) throw openFailed(place.directory, error)
+  if (isLocked(error)) throw openFailed(location.directory, error)
 }

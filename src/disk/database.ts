@@ -1,8 +1,7 @@
 /**
- * The storage of a real data directory.
+ * Sets up the storage on a real data directory, paces its checkpoints, measures its size, and recreates the directory if it is deleted.
  *
- * Owns: putting it together, its sizes, its pace, and taking a deleted directory back. Leaves to others: the directory and its lock
- * (`data-directory.ts`), everything else (`storage.ts`).
+ * Locking is in `data-directory.ts`, and the storage logic is in `storage.ts`.
  */
 
 import { randomInt } from 'node:crypto'
@@ -12,24 +11,24 @@ import { setImmediate as nextPass, setTimeout as wait } from 'node:timers/promis
 import type { Log } from '../platform/logger.ts'
 import { syncFolder } from '../platform/sync-folder.ts'
 import type { Checkpoint, LogMetadata, LogWrite } from '../replica/disk.ts'
-import { folderOf } from './checkpoint/head.ts'
-import type { ReadOptions } from './checkpoint/read.ts'
-import { Spread } from './checkpoint/spread.ts'
+import { generationFolder } from './checkpoint/header.ts'
+import { CheckpointPacer } from './checkpoint/pacer.ts'
+import type { ReadCheckpointOptions } from './checkpoint/read.ts'
 import { lockDirectory, STORE_FOLDER } from './data-directory.ts'
 import { isDamage, openFailed } from './errors.ts'
-import type { OldDatabase } from './formats/migration.ts'
-import type { LevelDb } from './leveldb/level-table.ts'
+import type { LegacyDatabase } from './formats/migration.ts'
+import type { LevelDb } from './leveldb/checkpoint-db.ts'
 import { Storage, type StorageParts } from './storage.ts'
 import { systemFiles } from './system-files.ts'
-import { existingPartOf, sizeOf } from './usage.ts'
+import { nearestExistingPath, sizeOf } from './usage.ts'
 import { bytesOfEntries } from './wal/entries.ts'
 import { NO_LOG, type RecoveredLog, recoverLog } from './wal/recover.ts'
 import { WriteHold } from './write-hold.ts'
 
-/** Too small: writes often wait for a new file. Too large: the log keeps much that nobody needs. */
+/** With smaller segments, writes often wait for a new file. With larger segments, the log retains more obsolete data. */
 export const SEGMENT_BYTES = 4 * 1024 * 1024
 
-/** Between two attempts at a repair. */
+/** The delay between repair attempts. */
 const RETRY_MS = 2000
 
 export interface DatabaseOptions {
@@ -38,41 +37,42 @@ export interface DatabaseOptions {
   readonly segmentBytes?: number
   /** Default `WRITE_BUFFER_BYTES`. */
   readonly writeBufferBytes?: number
-  /** Hears how far a migration is. */
-  readonly progress?: ReadOptions['progress']
+  /** Receives the progress of a migration. */
+  readonly progress?: ReadCheckpointOptions['progress']
 }
 
-const SILENT = { info() {}, warn() {} }
+const SILENT_LOG = { info() {}, warn() {} }
 
-interface Home {
+interface DirectoryInfo {
   readonly directory: string
-  /** Of its file system. */
+  /** The device id of the directory's file system. */
   readonly device: number
   readonly hold: WriteHold
 }
 
 export class Database extends Storage {
   readonly hold: WriteHold
-  readonly #home: Home
-  readonly #spread = new Spread()
+  readonly #directoryInfo: DirectoryInfo
+  readonly #pacer = new CheckpointPacer()
   #lock: LevelDb
 
-  private constructor(parts: StorageParts, recovered: RecoveredLog, home: Home, lock: LevelDb) {
-    const pause = (): Promise<void> => this.#spread.pause()
+  private constructor(parts: StorageParts, recovered: RecoveredLog, directoryInfo: DirectoryInfo, lock: LevelDb) {
+    const pause = (): Promise<void> => this.#pacer.pause()
     super({ ...parts, pause }, recovered)
-    this.hold = home.hold
-    this.#home = home
+    this.hold = directoryInfo.hold
+    this.#directoryInfo = directoryInfo
     this.#lock = lock
   }
 
   /**
-   * Opens `directory`, which is made (for this user only) when it does not exist. Data of an older format are migrated. `load` comes next.
+   * Opens `directory`, and creates it (accessible to this user only) if it does not exist. Data in an older format are migrated. Call
+   * `load` next.
    *
-   * @throws StoreError MUSTER_DATA_DIR_LOCKED, MUSTER_DATA_DIR_FOREIGN, MUSTER_DATA_DIR_UNUSABLE, MUSTER_DISK_FAILED,
-   *   MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER; each message is one sentence for the user.
+   * @throws StoreError MUSTER_DATA_DIR_LOCKED, MUSTER_DATA_DIR_FOREIGN, MUSTER_DATA_DIR_UNUSABLE, MUSTER_DISK_FAILED, MUSTER_DATA_DAMAGED
+   * or MUSTER_DATA_FORMAT_NEWER; each message is one sentence for the user.
    */
   static async open(directory: string, options: DatabaseOptions = {}): Promise<Database> {
-    const { log = SILENT, segmentBytes = SEGMENT_BYTES, writeBufferBytes, progress } = options
+    const { log = SILENT_LOG, segmentBytes = SEGMENT_BYTES, writeBufferBytes, progress } = options
     const hold = new WriteHold()
     const partsAt = (folder: string): StorageParts => {
       return {
@@ -84,7 +84,7 @@ export class Database extends Storage {
         pause: nextPass,
       }
     }
-    const makeStore = async (folder: string, old: OldDatabase | undefined): Promise<void> => {
+    const makeStore = async (folder: string, old: LegacyDatabase | undefined): Promise<void> => {
       const storage = new Storage(partsAt(folder), NO_LOG)
       try {
         await storage.load()
@@ -112,35 +112,36 @@ export class Database extends Storage {
   }
 
   override write(write: LogWrite, sync: boolean): Promise<void> {
-    this.#spread.logged(bytesOfEntries(write.entries ?? []))
+    this.#pacer.recordLogWrite(bytesOfEntries(write.entries ?? []))
     return super.write(write, sync)
   }
 
   override checkpoint(checkpoint: Checkpoint): Promise<boolean> {
-    return this.#spread.over(() => super.checkpoint(checkpoint))
+    return this.#pacer.run(() => super.checkpoint(checkpoint))
   }
 
-  /** Bytes of all its files, and of those of the checkpoint, with the deleted keys that LevelDB still keeps. */
+  /** The size of all storage files, and of the checkpoint's files. Both include deleted keys that LevelDB has not compacted yet. */
   async sizes(): Promise<{ readonly fileBytes: number; readonly checkpointBytes: number }> {
-    const folder = join(this.#home.directory, STORE_FOLDER)
-    const checkpoint = join(folder, folderOf(this.metadata.generation ?? 0))
+    const folder = join(this.#directoryInfo.directory, STORE_FOLDER)
+    const checkpoint = join(folder, generationFolder(this.metadata.generation ?? 0))
     const [fileBytes, checkpointBytes] = await Promise.all([sizeOf(folder), sizeOf(checkpoint)])
     return { fileBytes, checkpointBytes }
   }
 
   /**
-   * Makes and locks the directory again after files were deleted. `Driver.repair` fills it.
+   * Recreates and locks the directory after its files were deleted. `Driver.repair` then rewrites the data.
    *
-   * @throws Error that says why nothing may be written there.
+   * @throws Error with the reason why the directory must not be written to.
    */
-  async takeBack(): Promise<void> {
-    const { directory, device } = this.#home
-    // What is written below a mount point disappears when the volume comes back, with older data.
+  async reclaimDirectory(): Promise<void> {
+    const { directory, device } = this.#directoryInfo
+    // Data written below an unmounted mount point would be hidden by older data when the volume is mounted again.
     if ((await deviceOf(directory)) !== device) throw new Error('its file system is no longer mounted')
     const found = await recoverLog(systemFiles(directory, STORE_FOLDER)).catch((error: unknown) => {
       if (!isDamage(error)) throw error
     })
-    if (found !== undefined && diskOf(found.facts) !== diskOf(this.metadata)) throw new Error('it holds other data now')
+    if (found !== undefined && diskIdOf(found.metadata) !== diskIdOf(this.metadata))
+      throw new Error('it holds other data now')
     await mkdir(join(directory, STORE_FOLDER), { recursive: true, mode: 0o700 })
     await this.#lock.close()
     this.#lock = await lockDirectory(directory, () => Promise.reject(new Error('it is still being deleted')))
@@ -156,10 +157,10 @@ export class Database extends Storage {
   }
 }
 
-function diskOf({ identity, roster }: LogMetadata): string | undefined {
+function diskIdOf({ identity, roster }: LogMetadata): string | undefined {
   return identity && roster?.disks[identity.memberId]
 }
 
 async function deviceOf(path: string): Promise<number> {
-  return (await stat(existingPartOf(path))).dev
+  return (await stat(nearestExistingPath(path))).dev
 }

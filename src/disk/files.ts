@@ -1,92 +1,96 @@
 /**
- * What the storage needs of a system. Types only.
+ * The file system interface that the storage uses. Types only.
  *
- * Owns: what each call promises about a power cut. `system-files.ts` and `leveldb/level-table.ts` keep these promises on a real disk, and
- * the simulator keeps no more than them. Paths begin in the folder of the storage, and use slashes.
+ * Each method documents what it guarantees across a power cut. `system-files.ts` and `leveldb/checkpoint-db.ts` provide these guarantees on a
+ * real disk, and the simulator provides no more than these. Paths are relative to the storage folder, and use slashes.
  */
 import type { Damage, StoreError } from '../store/errors.ts'
 import type { RowsVisitor } from '../store/saving/row-block.ts'
-import type { Room } from './usage.ts'
+import type { DiskSpace } from './usage.ts'
 
-export interface Range {
+export interface ByteRange {
   readonly from: number
   readonly length: number
 }
 
 /**
- * Called after so many bytes were read and checked. The next piece waits for it, and what it throws ends the work.
+ * Throttles a long read. It is called after `bytes` bytes were read and checked. The next chunk waits for it, and an error that it throws
+ * aborts the read.
  *
- * @param isUrgent Others wait for the end of the work.
+ * @param isUrgent Other work is waiting for this read to finish.
  */
-export type Pace = (bytes: number, isUrgent?: boolean) => Promise<void>
+export type Throttle = (bytes: number, isUrgent?: boolean) => Promise<void>
 
 export interface AppendFile {
   /**
-   * One call at a time. The bytes survive a power cut once it resolves, and the caller may then use their memory again. Of a call that a
-   * power cut interrupts, any sectors may be there. After a call that failed, the next one writes at the same place.
+   * Calls must not overlap. Once the promise resolves, the bytes survive a power cut and the caller may reuse the buffer. If a power cut
+   * interrupts the call, any subset of its sectors may be on disk. After a failed call, the next call writes at the same offset.
    */
   append(bytes: Buffer): Promise<void>
   close(): Promise<void>
 }
 
-/** A number that is kept cheaply. After a power cut it may be an earlier one, back to the last `sync`. */
-export interface Mark {
-  /** @param syncMs how long the disk took for the write that is counted. */
-  note(count: number, syncMs: number): void
-  /** Nobody waits for it. */
+/** A cheaply stored count of the log's synced records. After a power cut it may hold an earlier count, back to the last `sync`. */
+export interface SyncMarkFile {
+  /** @param syncMs How long the disk took to sync the counted write. */
+  record(count: number, syncMs: number): void
+  /** Syncs the file in the background. */
   sync(): void
   close(): Promise<void>
 }
 
-/** A LevelDB. */
-export interface Table {
-  /** Its own records have grown long. They start over only when it is opened. */
-  readonly isWorn: boolean
+/** The LevelDB that holds a checkpoint. */
+export interface CheckpointDb {
+  /** LevelDB's LOG and MANIFEST files have grown too large. Only reopening the database starts new ones. */
+  readonly needsReopen: boolean
   get(key: Buffer): Promise<Buffer | undefined>
-  /** Adds to the next batch. The bytes are copied. */
+  /** Adds a row to the pending batch. The bytes are copied. */
   put(key: Buffer, value: Buffer): void
   del(key: Buffer): void
-  /** Writes that batch, atomically and synced. @throws StoreError MUSTER_DATA_DAMAGED too. */
+  /** Writes the pending batch atomically and syncs it. @throws StoreError, including MUSTER_DATA_DAMAGED. */
   write(): Promise<void>
-  /** Gives back the room of what was deleted or overwritten. */
+  /** Reclaims the space of deleted and overwritten rows. */
   compact(): Promise<void>
-  /** Its present files stay until the function that this returns is called. */
-  hold(): () => Promise<void>
+  /** Keeps the current files from being deleted until the returned function is called. */
+  pinFiles(): () => Promise<void>
   close(): Promise<void>
 }
 
-/** Every method throws StoreError: reading MUSTER_DATA_DAMAGED or MUSTER_DATA_DIR_UNUSABLE, and writing MUSTER_DISK_FAILED. */
+/** Every method throws StoreError: MUSTER_DATA_DAMAGED or MUSTER_DATA_DIR_UNUSABLE for reads, and MUSTER_DISK_FAILED for writes. */
 export interface Files {
-  /** The names in a folder. None if it is missing. */
+  /** The names in a folder, or an empty list if the folder is missing. */
   list(folder: string): Promise<readonly string[]>
   read(path: string): Promise<Buffer>
-  /** A range that the file does not reach comes back short. */
-  readRanges(path: string, ranges: readonly Range[]): Promise<readonly Buffer[]>
-  /** Makes the file and its folder if they are missing, and cuts it to `length`. All of that is synced, and so is what stays in it. */
+  /** A range that extends beyond the end of the file returns fewer bytes. */
+  readRanges(path: string, ranges: readonly ByteRange[]): Promise<readonly Buffer[]>
+  /**
+   * Creates the file and its folder if they are missing, and truncates the file to `length`. These changes and the remaining content are
+   * synced.
+   */
   openToAppend(path: string, length: number): Promise<AppendFile>
-  /** Deletes a file, or a folder with all that is in it. After a power cut any of it may be back. */
+  /** Deletes a file, or a folder recursively. The deletion is not synced, so a power cut may undo any part of it. */
   remove(path: string): Promise<void>
-  /** Undefined: there is none, or it says nothing any more. */
+  /** The count in the sync mark, or undefined if the mark is missing or damaged. */
   readMark(folder: string): Promise<number | undefined>
-  /** Makes it, synced and with 0, where `readMark` finds none. */
-  openMark(folder: string): Promise<Mark>
+  /** Opens the sync mark. If `readMark` finds none, it is created with the count 0 and synced. */
+  openMark(folder: string): Promise<SyncMarkFile>
   /**
-   * Shows every row of a table in the order of the keys, and changes nothing. The table may be open meanwhile.
+   * Passes every row of a LevelDB to `take` in key order, without modifying anything. The database may be open at the same time.
    *
-   * @returns what is wrong with its files, if the rows could be read all the same. They may then be those of an earlier batch.
+   * @returns damage to the files that did not prevent reading. The rows may then be those of an earlier batch.
    */
-  readTable(folder: string, take: RowsVisitor, pace?: Pace): Promise<Damage | undefined>
+  readDb(folder: string, take: RowsVisitor, throttle?: Throttle): Promise<Damage | undefined>
   /**
-   * Makes a table, synced.
+   * Creates a LevelDB, synced.
    *
-   * @param original a closed table, whose rows the new one begins with. It stays as it is.
-   * @throws StoreError MUSTER_DATA_DAMAGED too.
+   * @param original A closed LevelDB whose rows the new one starts with. It is not modified.
+   * @throws StoreError, including MUSTER_DATA_DAMAGED.
    */
-  openTable(folder: string, original?: string): Promise<Table>
-  /** Deletes the files of a closed table that it no longer needs. */
-  trimTable(folder: string): Promise<void>
-  /** Undefined: the file system does not tell. */
-  room(): Promise<Room | undefined>
-  /** The error for damage whose `file` is a path here. */
+  openDb(folder: string, original?: string): Promise<CheckpointDb>
+  /** Deletes the obsolete files of a closed LevelDB. */
+  trimDb(folder: string): Promise<void>
+  /** Undefined if the file system does not report its size. */
+  diskSpace(): Promise<DiskSpace | undefined>
+  /** Creates the error for damage whose `file` is relative to the storage folder. */
   damaged(damage: Damage): StoreError
 }

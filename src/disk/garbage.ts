@@ -1,10 +1,10 @@
 /**
- * Files that nothing refers to.
+ * Deletes storage files that nothing refers to.
  *
- * Owns: deleting them, which needs no free room. Whatever is left, or a power cut brings back, goes the next time. Leaves to others: what an
- * open storage still needs (`storage.ts`).
+ * This needs no free space. Files that are missed, or that a power cut brings back, are deleted the next time. `storage.ts` determines
+ * which files an open storage still needs.
  */
-import { folderOf, generationsIn } from './checkpoint/head.ts'
+import { generationFolder, generationsIn } from './checkpoint/header.ts'
 import { readCheckpoint } from './checkpoint/read.ts'
 import type { Files } from './files.ts'
 import type { StoredBlock } from './history/block.ts'
@@ -12,41 +12,43 @@ import { HistoryFiles } from './history/history-files.ts'
 import { segmentPath, segmentsIn, WAL_FOLDER } from './wal/record.ts'
 import { recoverLog } from './wal/recover.ts'
 
-export interface Needed {
+export interface LiveFiles {
   readonly firstSegment: number
   readonly blocks: readonly StoredBlock[]
   hasGeneration(number: number): boolean
 }
 
-export async function removeGarbage(files: Files, history: HistoryFiles, needed: Needed): Promise<void> {
-  const { firstSegment, blocks } = needed
-  const referred = new Set(blocks.flatMap(({ segments }) => segments))
+export async function removeGarbage(files: Files, history: HistoryFiles, live: LiveFiles): Promise<void> {
+  const { firstSegment, blocks } = live
+  const referenced = new Set(blocks.flatMap(({ segments }) => segments))
   for (const segment of segmentsIn(await files.list(WAL_FOLDER))) {
-    if (segment.number < firstSegment && !referred.has(segment.number)) await files.remove(segmentPath(segment))
+    if (segment.number < firstSegment && !referenced.has(segment.number)) await files.remove(segmentPath(segment))
   }
   for (const number of generationsIn(await files.list(''))) {
-    if (!needed.hasGeneration(number)) await files.remove(folderOf(number))
+    if (!live.hasGeneration(number)) await files.remove(generationFolder(number))
   }
   await history.keepOnly(blocks)
 }
 
 /**
- * The same for a storage that cannot be opened, because its disk is full. Nothing goes unless log and checkpoint are intact.
+ * Deletes unreferenced files of a storage that cannot be opened because its disk is full. Nothing is deleted unless the log and the
+ * checkpoint are intact.
  *
- * @param checkUnused rejects if another process has opened it meanwhile.
+ * @param checkUnused Rejects if another process has opened the storage in the meantime.
  */
-export async function makeRoomToStart(files: Files, checkUnused: () => Promise<void>): Promise<void> {
-  const { facts, segments, hole } = await recoverLog(files)
-  const { generation } = facts
+export async function freeSpaceForStart(files: Files, checkUnused: () => Promise<void>): Promise<void> {
+  const { metadata, segments, gap } = await recoverLog(files)
+  const { generation } = metadata
   const last = segments.at(-1)
-  if (generation === undefined || last === undefined || hole !== undefined) return
+  if (generation === undefined || last === undefined || gap !== undefined) return
   const { blocks, head } = await readCheckpoint(files, generation, {})
-  if (head.marks.appliedIndex < (facts.logStart?.index ?? 0)) return
+  if (head.marks.appliedIndex < (metadata.logStart?.index ?? 0)) return
   await checkUnused()
-  // This syncs the record that says what is needed.
+  // Opening the segment syncs the record that lists the needed files.
   await (await files.openToAppend(segmentPath(last), last.length)).close()
-  const needed = { firstSegment: segments[0]?.number ?? 0, blocks, hasGeneration: (one: number) => one === generation }
-  await removeGarbage(files, new HistoryFiles(files, 0), needed)
-  // A full disk may have torn the last record of the MANIFEST. The proof shows that the files which it names are enough.
-  await files.trimTable(folderOf(generation))
+  const live = { firstSegment: segments[0]?.number ?? 0, blocks, hasGeneration: (one: number) => one === generation }
+  await removeGarbage(files, new HistoryFiles(files, 0), live)
+  // A full disk may have torn the last record of the MANIFEST. The checkpoint's proof has shown that the files in the MANIFEST are
+  // sufficient.
+  await files.trimDb(generationFolder(generation))
 }

@@ -1,9 +1,9 @@
 /**
- * What a member notes beside its database: which cluster it belongs to, as whom, and where the others are.
+ * Maintains `cluster.json`, a file next to the database that records the cluster id, this member's id and the other members' addresses.
  *
- * Owns: the file `cluster.json`. It is read when the database cannot be: most members are started again without the options that
- * name the others. That it is there says that there were data once, so a member without any must not begin anew. Never needed while
- * the data are sound, and written again whenever it differs from them.
+ * The file is read when the database is unreadable, because most members are restarted without the options that name their peers. Its
+ * presence also shows that the member once had data, so a member without data must not bootstrap again. It is not needed while the data are
+ * intact, and is rewritten whenever it differs from them.
  */
 
 import { readFile } from 'node:fs/promises'
@@ -16,39 +16,39 @@ import type { LostMemberInfo } from '../replica/admission/enroll.ts'
 import type { BindingTable } from '../replica/membership/binding-table.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 
-export const NOTE_FILE = 'cluster.json'
-/** How often a running member looks whether the list has changed, milliseconds. What is missed for so long is a hint less. */
-const LOOK_MS = 1000
+export const IDENTITY_FILE = 'cluster.json'
+/** How often a running member checks whether the member list has changed. A change that is missed only costs one address hint. */
+const POLL_INTERVAL_MS = 1000
 
-/** The store index is noted in such steps. */
+/** The recorded store index is rounded down to a multiple of this. */
 const INDEX_STEP = 1_000_000
 
-export interface ClusterNote extends LostMemberInfo {
-  /** The store has come at least so far. Missing in what older releases have noted. */
+export interface IdentityRecord extends LostMemberInfo {
+  /** A lower bound of the store index. Missing in files from older releases. */
   readonly storeIndex?: number
 }
 
-/** Reads the note in `directory`. Undefined: there is none; `unreadable`: it is damaged too. */
-export async function readNote(directory: string): Promise<ClusterNote | 'unreadable' | undefined> {
+/** Returns undefined if there is no file, and `unreadable` if it is damaged or cannot be read. */
+export async function readIdentityFile(directory: string): Promise<IdentityRecord | 'unreadable' | undefined> {
   let text: string
   try {
-    text = await readFile(join(directory, NOTE_FILE), 'utf8')
+    text = await readFile(join(directory, IDENTITY_FILE), 'utf8')
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException
     return ['ENOENT', 'ENOTDIR'].includes(code) ? undefined : 'unreadable'
   }
   try {
-    const { sum, note } = JSON.parse(text) as { readonly sum: number; readonly note: ClusterNote }
+    const { sum, note } = JSON.parse(text) as { readonly sum: number; readonly note: IdentityRecord }
     return sum === crc32(JSON.stringify(note)) ? { ...note, memberId: memberId(note.memberId) } : 'unreadable'
   } catch {
     return 'unreadable'
   }
 }
 
-/** Writes the note whole or not at all. */
-export async function writeNote(directory: string, note: ClusterNote): Promise<void> {
+/** Writes the file atomically. */
+export async function writeIdentityFile(directory: string, note: IdentityRecord): Promise<void> {
   const text = `${JSON.stringify({ sum: crc32(JSON.stringify(note)), note })}\n`
-  await replaceFile(join(directory, NOTE_FILE), text, { isInternal: true })
+  await replaceFile(join(directory, IDENTITY_FILE), text, { isInternal: true })
 }
 
 export interface IdentityFileParts {
@@ -60,33 +60,33 @@ export interface IdentityFileParts {
   readonly log: Log
 }
 
-/** Keeps the note of a running member true. */
+/** Keeps the `cluster.json` of a running member up to date. */
 export class IdentityFile {
   readonly #parts: IdentityFileParts
-  readonly #looking: NodeJS.Timeout
+  readonly #timer: NodeJS.Timeout
   #version: string | undefined
   #writing: Promise<void> = Promise.resolve()
 
   constructor(parts: IdentityFileParts) {
     this.#parts = parts
-    this.#looking = setInterval(() => this.#look(), LOOK_MS)
-    this.#looking.unref()
-    this.#look()
+    this.#timer = setInterval(() => this.#writeIfChanged(), POLL_INTERVAL_MS)
+    this.#timer.unref()
+    this.#writeIfChanged()
   }
 
-  /** Writes the note again if it is gone. */
-  renew(): void {
+  /** Rewrites the file if it was deleted. */
+  ensureExists(): void {
     this.#version = undefined
-    this.#look()
+    this.#writeIfChanged()
   }
 
-  /** Resolves when nothing is being written any more. */
+  /** Resolves when pending writes have finished. */
   stop(): Promise<void> {
-    clearInterval(this.#looking)
+    clearInterval(this.#timer)
     return this.#writing
   }
 
-  #look(): void {
+  #writeIfChanged(): void {
     const { directory, clusterId, memberId: self, store, roster, log } = this.#parts
     const { founding } = roster.data
     const storeIndex = store.storeIndex - (store.storeIndex % INDEX_STEP)
@@ -96,13 +96,13 @@ export class IdentityFile {
     const note = { clusterId, memberId: self, founding, members: store.members.list(), storeIndex }
     this.#writing = this.#writing
       .then(async () => {
-        const before = await readNote(directory)
-        if (JSON.stringify(before) !== JSON.stringify(note)) await writeNote(directory, note)
+        const before = await readIdentityFile(directory)
+        if (JSON.stringify(before) !== JSON.stringify(note)) await writeIdentityFile(directory, note)
       })
       .catch((error: unknown) => {
         log.warn(
           { err: error },
-          `cannot write ${NOTE_FILE}: after damage to its data this member may not know the others`,
+          `cannot write ${IDENTITY_FILE}: after damage to its data this member may not know the others`,
         )
       })
   }

@@ -1,29 +1,28 @@
 /**
- * What a member starts from: the checkpoint that its log names, and the entries that go with it.
+ * Loads a member's state at startup: the checkpoint that the log names, and the log entries that go with it.
  *
- * Owns: that the two fit together. Changes nothing. Leaves to others: reading each (`checkpoint/read.ts`, `wal/recover.ts`), and applying
- * the entries that the checkpoint does not hold (the replica).
+ * It verifies that the two are consistent, and modifies nothing. The replica then applies the entries after the checkpoint.
  */
 import type { StoredMemberState, StoredRaftState } from '../replica/disk.ts'
 import type { Event } from '../store/events/event.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits, type StoreOptions } from '../store/options.ts'
 import { PACKING_BOUNDS, Packer } from '../store/saving/packer.ts'
 import { Rebuilder } from '../store/saving/rebuild.ts'
-import { folderOf, type Head } from './checkpoint/head.ts'
-import { type ReadCheckpoint, type ReadOptions, readCheckpoint } from './checkpoint/read.ts'
-import { ANY_KEY, LAST_WRITES } from './errors.ts'
+import { type CheckpointHeader, generationFolder } from './checkpoint/header.ts'
+import { type LoadedCheckpoint, type ReadCheckpointOptions, readCheckpoint } from './checkpoint/read.ts'
+import { ANY_KEY_LOST, LAST_WRITES_LOST } from './errors.ts'
 import type { Files } from './files.ts'
 import type { StoredBlock } from './history/block.ts'
 import type { HistoryFiles } from './history/history-files.ts'
 import { WAL_FOLDER } from './wal/record.ts'
 import type { RecoveredLog } from './wal/recover.ts'
 
-export interface SavedState extends StoredMemberState, ReadCheckpoint {
+export interface LoadedState extends StoredMemberState, LoadedCheckpoint {
   readonly generation: number
 }
 
 /**
- * Undefined: the disk has no state yet.
+ * Returns undefined if the disk has no state yet.
  *
  * @throws StoreError MUSTER_DATA_DAMAGED, MUSTER_DATA_DIR_UNUSABLE or MUSTER_DATA_FORMAT_NEWER.
  */
@@ -31,9 +30,9 @@ export async function readSavedState(
   { files, history }: { readonly files: Files; readonly history: HistoryFiles },
   log: RecoveredLog,
   options: StoreOptions,
-  progress: ReadOptions['progress'],
-): Promise<SavedState | undefined> {
-  const { generation } = log.facts
+  progress: ReadCheckpointOptions['progress'],
+): Promise<LoadedState | undefined> {
+  const { generation } = log.metadata
   if (generation === undefined) return undefined
   const rebuilder = new Rebuilder(options, new Packer(PACKING_BOUNDS))
   const checkpoint = await readCheckpoint(files, generation, { rebuilder, progress })
@@ -49,35 +48,34 @@ function raftStateOf(
   files: Files,
   log: RecoveredLog,
   generation: number,
-  { head, flaw }: ReadCheckpoint,
+  { head, flaw }: LoadedCheckpoint,
 ): StoredRaftState {
-  const { identity, hardState, logStart: noted } = log.facts as Required<RecoveredLog['facts']>
+  const { identity, hardState, logStart: recordedStart } = log.metadata as Required<RecoveredLog['metadata']>
   const { membership, marks } = head
   const { appliedIndex } = marks
-  if (appliedIndex < noted.index) {
-    const what = `it stands at entry ${appliedIndex}, and the log begins after entry ${noted.index}`
-    throw files.damaged({ file: folderOf(generation), what, ...flaw, missing: ANY_KEY })
+  if (appliedIndex < recordedStart.index) {
+    const what = `it stands at entry ${appliedIndex}, and the log begins after entry ${recordedStart.index}`
+    throw files.damaged({ file: generationFolder(generation), what, ...flaw, missing: ANY_KEY_LOST })
   }
-  // Entries that the checkpoint holds are wanted only by slow followers, so damage among them costs no more than a snapshot.
+  // Only slow followers need the entries that the checkpoint covers, so damage to those entries costs at most a snapshot transfer.
   const firstIndex = log.entries[0]?.index
-  if (log.hole !== undefined && (firstIndex === undefined || firstIndex > appliedIndex + 1))
-    throw files.damaged(log.hole)
-  const logStart = log.hole === undefined ? noted : startAt(head)
+  if (log.gap !== undefined && (firstIndex === undefined || firstIndex > appliedIndex + 1)) throw files.damaged(log.gap)
+  const logStart = log.gap === undefined ? recordedStart : startAt(head)
   const entries = log.entries.filter(({ index }) => index > logStart.index)
   const term = appliedIndex === logStart.index ? logStart.term : entries[appliedIndex - logStart.index - 1]?.term
   if (term !== marks.appliedTerm || (entries[0]?.index ?? logStart.index + 1) !== logStart.index + 1) {
     const what = `it does not go on from entry ${appliedIndex}, at which the checkpoint stands`
-    throw files.damaged({ file: WAL_FOLDER, what, missing: LAST_WRITES })
+    throw files.damaged({ file: WAL_FOLDER, what, missing: LAST_WRITES_LOST })
   }
-  // JSON leaves a missing vote out.
+  // JSON omits an undefined vote.
   return { identity, hardState: { ...hardState, vote: hardState.vote }, logStart, membership, entries }
 }
 
-function startAt({ marks, membership }: Head): StoredRaftState['logStart'] {
+function startAt({ marks, membership }: CheckpointHeader): StoredRaftState['logStart'] {
   return { index: marks.appliedIndex, term: marks.appliedTerm, stampMs: marks.stampMs, membership }
 }
 
-/** Watchers that come back after a restart mostly ask for these. */
+/** Loads the most recent events, which watchers usually request when they reconnect after a restart. */
 async function readRecent(
   history: HistoryFiles,
   blocks: readonly StoredBlock[],

@@ -1,11 +1,10 @@
 /**
- * A member's data: the log, the checkpoint that it names, and the history that this names.
+ * A member's persistent storage: the log, the checkpoint that the log names, and the history blocks that the checkpoint names.
  *
- * Owns: the order in which they are written, and that a file goes only when nothing on the disk or in memory refers to it. It reaches the
- * system through `files.ts`, so the simulator runs it as it is. Leaves to others: each part (`wal/`, `checkpoint/`, `history/`), the
- * directory around them (`database.ts`).
+ * It orders their writes, and deletes a file only when nothing on disk or in memory refers to it. All I/O goes through `files.ts`, so the
+ * simulator runs this code unchanged. The parts are in `wal/`, `checkpoint/` and `history/`.
  *
- * Writes to the log go at once. Everything else is done in the background, one job after the other.
+ * Log writes start immediately. Everything else runs in the background, one job at a time.
  */
 
 import assert from 'node:assert'
@@ -25,27 +24,27 @@ import type { StoreOptions } from '../store/options.ts'
 import type { HistoryReader, LostEvents } from '../store/ports.ts'
 import { Section, type StateRow } from '../store/saving/rows.ts'
 import { Generation, type GenerationParts } from './checkpoint/generation.ts'
-import { folderOf, generationsIn } from './checkpoint/head.ts'
-import type { ReadOptions } from './checkpoint/read.ts'
+import { generationFolder, generationsIn } from './checkpoint/header.ts'
+import type { ReadCheckpointOptions } from './checkpoint/read.ts'
 import { isDamage } from './errors.ts'
-import type { Pace } from './files.ts'
+import type { Throttle } from './files.ts'
 import { removeGarbage } from './garbage.ts'
 import type { StoredBlock } from './history/block.ts'
 import { HistoryFiles } from './history/history-files.ts'
 import { writeBlocks, writeRows } from './history/history-writer.ts'
-import { Referrals } from './history/referrals.ts'
-import { thin } from './history/thinning.ts'
+import { thinHistory } from './history/thinning.ts'
+import { ValueRefs } from './history/value-refs.ts'
 import { readSavedState } from './saved-state.ts'
-import { type AskForRoom, SpareRoom } from './spare-room.ts'
-import { type Findings, verifyCheckpoint, verifyHistory } from './verify.ts'
+import { type RequireSpace, SpareSpace } from './spare-space.ts'
+import { type VerifyResult, verifyCheckpoint, verifyHistory } from './verify.ts'
 import { type LogParts, WriteAheadLog } from './wal/log.ts'
 import type { RecoveredLog } from './wal/recover.ts'
 
-const HARMLESS = 'a file is damaged, but nothing is lost: its content is being rewritten'
+const REPAIRABLE_DAMAGE_MESSAGE = 'a file is damaged, but nothing is lost: its content is being rewritten'
 
 export interface StorageParts extends LogParts, GenerationParts {
   readonly log: Pick<Log, 'warn'>
-  /** Waits after a repair that failed, and says whether to try again. Default: no. */
+  /** Waits after a failed repair, and returns whether to retry. By default there is no retry. */
   readonly mayRetry?: () => Promise<boolean>
 }
 
@@ -53,58 +52,61 @@ export class Storage implements Disk, HistoryReader {
   readonly #parts: StorageParts
   readonly #log: WriteAheadLog
   readonly #history: HistoryFiles
-  readonly #referrals: Referrals
-  readonly #spare: SpareRoom
-  /** Until `load`. */
+  readonly #valueRefs: ValueRefs
+  readonly #spareSpace: SpareSpace
+  /** Set until `load` is called. */
   #recovered: RecoveredLog | undefined
   #current: Generation | undefined
-  /** The one that counts, those that are being staged, and the last one until the log on the disk names the next. */
+  /** The current generation, those being staged, and the previous one until the log on disk names its successor. */
   readonly #generations = new Set<Generation>()
   #lastGeneration = 0
   readonly #holds = new Set<{ readonly blocks: readonly StoredBlock[] }>()
-  /** Never rejects. */
+  /** The tail of the background job queue. Never rejects. */
   #jobs: Promise<unknown> = Promise.resolve()
-  #cleanedTo = 0
+  #collectedToSegment = 0
   #savedBytes = 0
   #needsRepair = false
   #isClosing = false
 
-  /** @param recovered what `recoverLog` has read from the same files. Nothing is written before `load`. */
+  /** @param recovered The result of `recoverLog` for the same files. Nothing is written before `load`. */
   constructor(parts: StorageParts, recovered: RecoveredLog) {
     this.#parts = parts
     this.#recovered = recovered
-    this.#spare = new SpareRoom(parts.files.room)
+    this.#spareSpace = new SpareSpace(parts.files.diskSpace)
     this.#log = new WriteAheadLog(parts, recovered)
     this.#history = new HistoryFiles(parts.files, parts.segmentBytes)
-    this.#referrals = new Referrals((index) => this.#log.placeOf(index), parts.segmentBytes)
+    this.#valueRefs = new ValueRefs((index) => this.#log.locationOf(index), parts.segmentBytes)
   }
 
   get metadata(): LogMetadata {
-    return this.#log.facts
+    return this.#log.metadata
   }
 
-  /** `load` has found damage that cost nothing. The files should be written anew all the same (`Driver.repair`). */
+  /** `load` found damage that lost no data. The files should still be rewritten (`Driver.repair`). */
   get needsRepair(): boolean {
     return this.#needsRepair
   }
 
-  /** A snapshot or a repair waits for room on the disk. */
-  get lacksRoom(): boolean {
-    return this.#spare.isTooSmall
+  /** A snapshot or a repair is waiting for disk space. */
+  get lacksSpace(): boolean {
+    return this.#spareSpace.isTooSmall
   }
 
-  /** About how many bytes went to the disk since it was opened. */
+  /** The approximate number of bytes written since the storage was opened. */
   get writtenBytes(): number {
     return this.#log.writtenBytes + this.#savedBytes
   }
 
   /**
-   * Reads the state, and makes the files ready to be written. To be called once, first.
+   * Reads the state and prepares the files for writing. Call it once, before any other method.
    *
    * @returns undefined if there is no state yet.
-   * @throws StoreError. After MUSTER_DATA_DAMAGED nothing was changed.
+   * @throws StoreError. If it is MUSTER_DATA_DAMAGED, nothing was modified.
    */
-  async load(options: StoreOptions = {}, progress?: ReadOptions['progress']): Promise<StoredMemberState | undefined> {
+  async load(
+    options: StoreOptions = {},
+    progress?: ReadCheckpointOptions['progress'],
+  ): Promise<StoredMemberState | undefined> {
     const { files, log } = this.#parts
     const recovered = this.#recovered
     assert(recovered !== undefined, 'a storage is loaded once')
@@ -116,14 +118,14 @@ export class Storage implements Disk, HistoryReader {
       this.#current = new Generation(this.#parts, saved.generation, saved.blocks, saved.head)
       this.#current.isBroken = saved.flaw !== undefined
       this.#generations.add(this.#current)
-      const damage = saved.flaw ?? recovered.hole
+      const damage = saved.flaw ?? recovered.gap
       this.#needsRepair = damage !== undefined
-      if (damage !== undefined) log.warn(files.damaged(damage).damage ?? {}, HARMLESS)
-      if (recovered.hole !== undefined) void this.#log.write({ metadata: { logStart: saved.raft.logStart } }, false)
-      this.#inBackground(() => files.trimTable(folderOf(saved.generation)))
+      if (damage !== undefined) log.warn(files.damaged(damage).damage ?? {}, REPAIRABLE_DAMAGE_MESSAGE)
+      if (recovered.gap !== undefined) void this.#log.write({ metadata: { logStart: saved.raft.logStart } }, false)
+      this.#inBackground(() => files.trimDb(generationFolder(saved.generation)))
     }
-    this.#clean()
-    // The first write may need the room.
+    this.#collectGarbage()
+    // The first write may need the space that garbage collection frees.
     await this.#jobs
     return saved && { raft: saved.raft, store: saved.store }
   }
@@ -131,7 +133,8 @@ export class Storage implements Disk, HistoryReader {
   write(write: LogWrite, sync: boolean): Promise<void> {
     const writing = this.#log.write(write, sync)
     const { generation, logStart } = write.metadata
-    if (generation === undefined) return logStart === undefined ? writing : writing.then(() => this.#cleanLog())
+    if (generation === undefined)
+      return logStart === undefined ? writing : writing.then(() => this.#collectLogGarbage())
     const retired = this.#current
     this.#current = this.#generationOf(generation as number)
     assert(sync && this.#current !== undefined, 'a synced write switches to a generation that was staged')
@@ -141,34 +144,34 @@ export class Storage implements Disk, HistoryReader {
   checkpoint(checkpoint: Checkpoint): Promise<boolean> {
     const generation = this.#current
     assert(generation !== undefined, 'a checkpoint goes on from a saved state')
-    return this.#inTurn(async () => {
-      await this.#spare.waitIfShort()
-      // A snapshot has taken its place.
+    return this.#enqueue(async () => {
+      await this.#spareSpace.waitIfShort()
+      // A snapshot has replaced this generation.
       if (generation !== this.#current) return true
       if (checkpoint.isFull) return this.#rewrite(generation, checkpoint)
-      this.#referrals.choose(checkpoint.blocks, checkpoint.marks.clearedTo)
-      await this.#addBlocks(generation, checkpoint, this.#referrals)
+      this.#valueRefs.choose(checkpoint.blocks, checkpoint.marks.clearedTo)
+      await this.#addBlocks(generation, checkpoint, this.#valueRefs)
       await this.#unlessDamaged(generation, async () => {
         if (await this.#open(generation)) await this.#save(generation, checkpoint)
       })
-      this.#clean()
+      this.#collectGarbage()
       return !generation.isBroken
     })
   }
 
   stage(keepsHistory: boolean): Staging {
-    const generation = this.#begin(keepsHistory ? (this.#current?.blocks ?? []) : [])
-    const ask = this.#spare.beginCopy()
-    // The state that arrives may have been purged, so it shares no file with the old one.
+    const generation = this.#newGeneration(keepsHistory ? (this.#current?.blocks ?? []) : [])
+    const requireSpace = this.#spareSpace.beginCopy()
+    // The incoming state may have been purged, so it must share no history file with the old state.
     this.#inBackground(() => this.#history.close())
     const step = <T>(job: () => Promise<T>): Promise<T> =>
-      this.#inTurn(job).catch((error: unknown) => {
+      this.#enqueue(job).catch((error: unknown) => {
         this.#drop(generation)
         throw error
       })
     return {
-      add: (rows) => step(() => this.#addRows(generation, rows, ask)),
-      finish: (checkpoint) => step(() => this.#finish(generation, checkpoint, ask)),
+      add: (rows) => step(() => this.#addRows(generation, rows, requireSpace)),
+      finish: (checkpoint) => step(() => this.#finish(generation, checkpoint, requireSpace)),
       discard: () => this.#drop(generation),
     }
   }
@@ -184,74 +187,76 @@ export class Storage implements Disk, HistoryReader {
     this.#holds.add(hold)
     const read = async (fromIndex: number): Promise<readonly Event[] | LostEvents> => {
       const found = await this.#history.readFrom(hold.blocks, fromIndex)
-      return 'lostTo' in found ? this.#lost(generation, found.lostTo) : found
+      return 'lostTo' in found ? this.#reportLostEvents(generation, found.lostTo) : found
     }
     const readBefore = (before: number): Promise<readonly Event[]> => this.#history.readBefore(hold.blocks, before)
     const release = (): void => {
       if (!this.#holds.delete(hold) || hold.blocks === this.#current?.blocks) return
-      // The files may have purged values, and a quiet cluster has no next checkpoint to delete them.
-      if (![...this.#holds].some(({ blocks }) => blocks === hold.blocks)) this.#clean()
+      // The files may contain purged values, and an idle cluster has no next checkpoint that would delete them.
+      if (![...this.#holds].some(({ blocks }) => blocks === hold.blocks)) this.#collectGarbage()
     }
     return { ...hold, read, readBefore, release }
   }
 
   rotateLog(): void {
-    this.#log.renew()
+    this.#log.rotate()
   }
 
-  /** Whether the files of the log and the folder of the checkpoint are still there. Reads none of them. */
-  async isInPlace(): Promise<boolean> {
+  /** Whether the log's files and the checkpoint's folder still exist. Reads none of them. */
+  async filesExist(): Promise<boolean> {
     const number = this.#current?.number
-    const isListed = number === undefined || (await this.#parts.files.list('')).includes(folderOf(number))
-    return (isListed || number !== this.#current?.number) && this.#log.isInPlace()
-  }
-
-  /** Reads everything again. @throws what `pace` throws; StoreError if files cannot be read for a reason that is no damage. */
-  async verify(pace: Pace): Promise<Findings> {
-    const { files } = this.#parts
-    const inLog = await this.#log.verify(pace)
-    const generation = this.#current
-    const spare = this.#spare
-    // LevelDB keeps the tables that are being read, beside those that replace them.
-    const read = (one: Generation) =>
-      spare.use(() => verifyCheckpoint(files, one, (bytes) => pace(bytes, spare.isWanted)))
-    const inCheckpoint = inLog === undefined && generation ? await read(generation) : undefined
-    const holder = this.#current
-    const held = this.pinHistory()
-    const lostTo = await verifyHistory(this.#history, held.blocks, pace).finally(held.release)
-    if (lostTo > 0) this.#lost(holder, lostTo)
-    if (inLog !== undefined) return { damage: files.damaged(inLog).damage, lostTo }
-    return { damage: generation === this.#current ? inCheckpoint : undefined, lostTo }
+    const isListed = number === undefined || (await this.#parts.files.list('')).includes(generationFolder(number))
+    return (isListed || number !== this.#current?.number) && this.#log.segmentsExist()
   }
 
   /**
-   * Gives back the room of deleted and overwritten keys. Checkpoints go on meanwhile.
+   * Rereads all data to find damage. @throws any error from `throttle`; StoreError if files cannot be read for a reason other than damage.
+   */
+  async verify(throttle: Throttle): Promise<VerifyResult> {
+    const { files } = this.#parts
+    const logDamage = await this.#log.verify(throttle)
+    const generation = this.#current
+    const spare = this.#spareSpace
+    // This needs spare space: LevelDB keeps the tables that are being read, in addition to their replacements.
+    const read = (one: Generation) =>
+      spare.runExclusive(() => verifyCheckpoint(files, one, (bytes) => throttle(bytes, spare.hasWaiters)))
+    const checkpointDamage = logDamage === undefined && generation ? await read(generation) : undefined
+    const holder = this.#current
+    const held = this.pinHistory()
+    const lostTo = await verifyHistory(this.#history, held.blocks, throttle).finally(held.release)
+    if (lostTo > 0) this.#reportLostEvents(holder, lostTo)
+    if (logDamage !== undefined) return { damage: files.damaged(logDamage).damage, lostTo }
+    return { damage: generation === this.#current ? checkpointDamage : undefined, lostTo }
+  }
+
+  /**
+   * Reclaims the space of deleted and overwritten keys. Checkpoints continue meanwhile.
    *
-   * @param neededBytes what LevelDB may write before it deletes anything.
-   * @returns false if there is no room for that now.
+   * @param neededBytes How much LevelDB may write before it deletes anything.
+   * @returns false if there is not enough free space for that now.
    */
   async compact(neededBytes = 0): Promise<boolean> {
-    if (this.#isClosing || !(await this.#spare.has(neededBytes))) return false
-    // An open table does not wait for the jobs: the checkpoints among them would use up the room that was just found.
-    if (this.#current?.table === undefined || this.#generations.size > 1) {
-      await this.#inTurn(async () => {
+    if (this.#isClosing || !(await this.#spareSpace.canFit(neededBytes))) return false
+    // If the database is already open, do not wait for the queued jobs: their checkpoints would use up the space that was just found free.
+    if (this.#current?.db === undefined || this.#generations.size > 1) {
+      await this.#enqueue(async () => {
         const generation = this.#current
         if (generation !== undefined && !this.#isClosing)
           await this.#unlessDamaged(generation, () => this.#open(generation))
       })
       await this.#jobs
     }
-    const compacting = this.#spare.use(async () => {
+    const compacting = this.#spareSpace.runExclusive(async () => {
       if (this.#generations.size > 1) return false
-      await this.#current?.table?.compact()
+      await this.#current?.db?.compact()
       return true
     })
-    // The queued jobs delete files. The caller measures the room next, so it waits for them too.
+    // The queued jobs delete files. Wait for them too, since the caller measures the free space next.
     const [isCompacted] = await Promise.all([compacting, this.#jobs])
     return isCompacted
   }
 
-  /** Writes what waits, then closes. No call may follow. */
+  /** Finishes pending writes, then closes. No call may follow. */
   async close(): Promise<void> {
     this.#isClosing = true
     try {
@@ -267,17 +272,17 @@ export class Storage implements Disk, HistoryReader {
     return [...this.#generations].find((generation) => generation.number === number)
   }
 
-  /** Makes its LevelDB ready to be written. False: a snapshot has taken its place meanwhile, or the log is closed. */
+  /** Opens the generation's LevelDB for writing. Returns false if a snapshot has replaced the generation meanwhile, or the log is closed. */
   async #open(generation: Generation): Promise<boolean> {
-    const { table } = generation
-    if (table !== undefined && (!table.isWorn || this.#spare.isInUse)) return true
+    const { db } = generation
+    if (db !== undefined && (!db.needsReopen || this.#spareSpace.isInUse)) return true
     const number = ++this.#lastGeneration
     await generation.reopen(number, async () => {
       if (generation !== this.#current || this.#isClosing) return false
       await this.#log.write({ metadata: { generation: number } }, true)
       return true
     })
-    this.#clean()
+    this.#collectGarbage()
     return generation.number === number
   }
 
@@ -291,56 +296,56 @@ export class Storage implements Disk, HistoryReader {
     }
   }
 
-  #begin(blocks: readonly StoredBlock[]): Generation {
+  #newGeneration(blocks: readonly StoredBlock[]): Generation {
     const generation = new Generation(this.#parts, ++this.#lastGeneration, blocks)
     this.#generations.add(generation)
     return generation
   }
 
-  async #addRows(generation: Generation, rows: readonly StateRow[], ask: AskForRoom): Promise<void> {
-    await ask(rows.reduce((bytes, [key, value]) => bytes + key.length + value.length, 0))
+  async #addRows(generation: Generation, rows: readonly StateRow[], requireSpace: RequireSpace): Promise<void> {
+    await requireSpace(rows.reduce((bytes, [key, value]) => bytes + key.length + value.length, 0))
     const nodes = rows.filter(([key]) => key[0] === Section.nodes)
     const events = rows.filter(([key]) => key[0] === Section.events).map(([, value]) => value)
     generation.blocks = [...generation.blocks, ...(await writeRows(this.#history, events))]
     if (nodes.length > 0) await generation.addRows(nodes)
   }
 
-  async #addBlocks(generation: Generation, checkpoint: Checkpoint, referrals?: Referrals): Promise<void> {
+  async #addBlocks(generation: Generation, checkpoint: Checkpoint, valueRefs?: ValueRefs): Promise<void> {
     const { pause } = this.#parts
-    // New blocks must not keep a file that has what was purged.
+    // New blocks must not keep alive a file that contains purged events.
     if (checkpoint.purges.length > 0) await this.#history.close()
-    const stored = await writeBlocks(this.#history, checkpoint.blocks, referrals, pause)
+    const stored = await writeBlocks(this.#history, checkpoint.blocks, valueRefs, pause)
     for (const { length } of stored) this.#savedBytes += length
     const parts = { history: this.#history, pause, lostTo: generation.lostTo }
-    generation.blocks = await thin(parts, [...generation.blocks, ...stored], checkpoint)
+    generation.blocks = await thinHistory(parts, [...generation.blocks, ...stored], checkpoint)
   }
 
-  async #save(generation: Generation, checkpoint: Checkpoint, ask?: AskForRoom): Promise<void> {
+  async #save(generation: Generation, checkpoint: Checkpoint, requireSpace?: RequireSpace): Promise<void> {
     const before = generation.writtenBytes
-    await generation.write(checkpoint, ask)
-    if (ask !== undefined) this.#spare.copied()
+    await generation.write(checkpoint, requireSpace)
+    if (requireSpace !== undefined) this.#spareSpace.onCopyDone()
     this.#savedBytes += generation.writtenBytes - before
   }
 
-  async #finish(generation: Generation, checkpoint: Checkpoint, ask: AskForRoom): Promise<number> {
+  async #finish(generation: Generation, checkpoint: Checkpoint, requireSpace: RequireSpace): Promise<number> {
     await this.#addBlocks(generation, checkpoint)
-    await this.#save(generation, checkpoint, ask)
+    await this.#save(generation, checkpoint, requireSpace)
     return generation.number
   }
 
-  /** Into a LevelDB of its own: nothing that a damaged one does can be trusted. */
+  /** Writes a full checkpoint into a new LevelDB, because a damaged LevelDB cannot be trusted. */
   async #rewrite(old: Generation, checkpoint: Checkpoint): Promise<boolean> {
     await this.#history.close()
     await this.#addBlocks(old, checkpoint)
-    const fresh = this.#begin(old.blocks)
+    const fresh = this.#newGeneration(old.blocks)
     fresh.lostTo = old.lostTo
     try {
-      await this.#save(fresh, checkpoint, this.#spare.beginCopy())
+      await this.#save(fresh, checkpoint, this.#spareSpace.beginCopy())
     } catch (error) {
-      // It lacks the changes of this cut.
+      // The old generation lacks the changes of this checkpoint.
       old.isBroken = true
       this.#drop(fresh)
-      // Memory may have the only intact copy, so the process must not end for this.
+      // Memory may hold the only intact copy, so this failure must not end the process.
       if (!(error instanceof StoreError && (await this.#parts.mayRetry?.()))) throw error
       this.#parts.log.warn(
         { reason: error.message },
@@ -353,7 +358,7 @@ export class Storage implements Disk, HistoryReader {
     return true
   }
 
-  #lost(generation: Generation | undefined, lostTo: number): LostEvents {
+  #reportLostEvents(generation: Generation | undefined, lostTo: number): LostEvents {
     if (generation !== undefined) generation.lostTo = Math.max(generation.lostTo, lostTo)
     this.#parts.log.warn(
       { index: lostTo },
@@ -366,25 +371,25 @@ export class Storage implements Disk, HistoryReader {
     if (generation === undefined || this.#isClosing) return
     this.#inBackground(async () => {
       this.#generations.delete(generation)
-      this.#referrals.forget()
+      this.#valueRefs.clear()
       await generation.close()
     })
-    this.#clean()
+    this.#collectGarbage()
   }
 
-  #cleanLog(): void {
-    if (this.#log.firstSegment !== this.#cleanedTo) this.#clean()
+  #collectLogGarbage(): void {
+    if (this.#log.firstSegment !== this.#collectedToSegment) this.#collectGarbage()
   }
 
-  #clean(): void {
+  #collectGarbage(): void {
     this.#inBackground(async () => {
-      // Whatever has taken the place of our files is not ours to delete.
-      if (!(await this.#log.isInPlace(1))) return
+      // If other files have replaced this storage's files, they must not be deleted.
+      if (!(await this.#log.segmentsExist(1))) return
       const { firstSegment } = this.#log
-      this.#cleanedTo = firstSegment
+      this.#collectedToSegment = firstSegment
       const saved = [...this.#generations].flatMap(({ savedBlocks }) => savedBlocks)
       const blocks = [...this.#generations, ...this.#holds].flatMap((user) => user.blocks).concat(saved)
-      // After a failed write, the disk may name the generation before it or the one in it.
+      // After a failed write, the log on disk may name either the previous generation or the new one.
       const hasGeneration = (one: number): boolean =>
         one === this.metadata.generation || this.#generationOf(one) !== undefined
       return removeGarbage(this.#parts.files, this.#history, { firstSegment, blocks, hasGeneration })
@@ -393,12 +398,12 @@ export class Storage implements Disk, HistoryReader {
 
   #inBackground(job: () => Promise<void>): void {
     if (this.#isClosing) return
-    this.#inTurn(job).catch((error: unknown) => {
+    this.#enqueue(job).catch((error: unknown) => {
       this.#parts.log.warn({ err: error }, 'could not delete files that are no longer needed')
     })
   }
 
-  #inTurn<T>(job: () => Promise<T>): Promise<T> {
+  #enqueue<T>(job: () => Promise<T>): Promise<T> {
     const done = this.#jobs.then(job)
     this.#jobs = done.catch(() => {})
     return done

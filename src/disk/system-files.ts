@@ -1,46 +1,47 @@
 /**
- * The `Files` port on a real file system.
+ * Implements the `Files` interface on a real file system.
  *
- * Owns: the system calls that keep its promises, and their errors. Leaves to others: LevelDB (`leveldb/`), the mark (`wal/sync-mark.ts`).
+ * LevelDB access is in `leveldb/`, and the sync mark is in `wal/sync-mark.ts`.
  */
 import { constants, write } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, readFile, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { syncFolder } from '../platform/sync-folder.ts'
 import { dataDamaged, diskFailed, fileUnreadable, isDamage, isMissing } from './errors.ts'
-import type { AppendFile, Files, Range } from './files.ts'
-import { trimLevel } from './leveldb/copy.ts'
-import { openTable } from './leveldb/level-table.ts'
-import { readLevel } from './leveldb/read.ts'
-import { roomOf } from './usage.ts'
+import type { AppendFile, ByteRange, Files } from './files.ts'
+import { openCheckpointDb } from './leveldb/checkpoint-db.ts'
+import { trimLevelDb } from './leveldb/copy.ts'
+import { readLevelDb } from './leveldb/read.ts'
+import { readDiskSpace } from './usage.ts'
 import { readMark, SyncMark } from './wal/sync-mark.ts'
 import type { WriteHold } from './write-hold.ts'
 
 /**
- * On Linux one call writes and syncs, which saves a trip to another thread. Elsewhere that flag may leave the bytes in the drive's cache, so
- * a sync follows the write. On macOS, Node.js makes that `F_FULLFSYNC`.
+ * On Linux, O_DSYNC writes and syncs in one call, which saves a round trip to the thread pool. Elsewhere that flag may leave the bytes in
+ * the drive's cache, so a sync follows the write. On macOS, Node.js uses `F_FULLFSYNC` for that sync.
  */
-const SYNCS_ITSELF = process.platform === 'linux'
-const APPENDING = constants.O_WRONLY | constants.O_CREAT | (SYNCS_ITSELF ? constants.O_DSYNC : 0)
+const USES_O_DSYNC = process.platform === 'linux'
+const APPEND_FLAGS = constants.O_WRONLY | constants.O_CREAT | (USES_O_DSYNC ? constants.O_DSYNC : 0)
 
-/** LevelDB keeps several tables of this size, so it is less where there is little room. */
+/** LevelDB keeps several tables of this size, so a smaller value is used when disk space is limited. */
 export const WRITE_BUFFER_BYTES = 32 * 1024 * 1024
 
-export interface SystemOptions {
+export interface SystemFilesOptions {
   readonly writeBufferBytes?: number | undefined
-  /** Without one, a write fails if the folder of the storage is gone. */
+  /** Without a hold, a write fails if the storage folder has been deleted. */
   readonly hold?: WriteHold
 }
 
-/** @param root the folder of the storage, from `directory` on. */
-export function systemFiles(directory: string, root: string, options: SystemOptions = {}): Files {
+/** @param root The storage folder, relative to `directory`. */
+export function systemFiles(directory: string, root: string, options: SystemFilesOptions = {}): Files {
   const { writeBufferBytes = WRITE_BUFFER_BYTES, hold } = options
   const pathOf = (path: string): string => join(directory, root, path)
-  const reading = <T>(path: string, work: Promise<T>): Promise<T> =>
+  const wrapRead = <T>(path: string, work: Promise<T>): Promise<T> =>
     work.catch((error: unknown) => Promise.reject(fileUnreadable(directory, join(root, path), error)))
-  const failed = (error: unknown): Error => diskFailed(directory, 'write to', error)
-  const writing = <T>(work: Promise<T>): Promise<T> => work.catch((error: unknown) => Promise.reject(failed(error)))
-  const place = (folder: string) => ({ directory, folder: join(root, folder) })
+  const toWriteError = (error: unknown): Error => diskFailed(directory, 'write to', error)
+  const wrapWrite = <T>(work: Promise<T>): Promise<T> =>
+    work.catch((error: unknown) => Promise.reject(toWriteError(error)))
+  const locationOf = (folder: string) => ({ directory, folder: join(root, folder) })
   const inFolder = async <T>(folder: string, work: () => Promise<T>): Promise<T> => {
     for (;;) {
       try {
@@ -48,26 +49,30 @@ export function systemFiles(directory: string, root: string, options: SystemOpti
         await makeFolder(folder)
         return await work()
       } catch (error) {
-        if (isDamage(error) || !isMissing(error) || hold?.begin() !== true) throw failed(error)
+        if (isDamage(error) || !isMissing(error) || hold?.begin() !== true) throw toWriteError(error)
       }
     }
   }
   return {
-    list: (folder) => reading(folder, readdir(pathOf(folder)).catch(noneIfMissing)),
-    read: (path) => reading(path, readFile(pathOf(path))),
-    readRanges: (path, ranges) => reading(path, readRanges(pathOf(path), ranges)),
+    list: (folder) => wrapRead(folder, readdir(pathOf(folder)).catch(noneIfMissing)),
+    read: (path) => wrapRead(path, readFile(pathOf(path))),
+    readRanges: (path, ranges) => wrapRead(path, readRanges(pathOf(path), ranges)),
     openToAppend: (path, length) =>
-      inFolder(dirname(pathOf(path)), () => openToAppend(pathOf(path), length, failed, hold)),
-    remove: (path) => writing(rm(pathOf(path), { recursive: true, force: true })),
-    readMark: (folder) => reading(folder, readMark(pathOf(folder))).then((noted) => noted?.count),
+      inFolder(dirname(pathOf(path)), () => openToAppend(pathOf(path), length, toWriteError, hold)),
+    remove: (path) => wrapWrite(rm(pathOf(path), { recursive: true, force: true })),
+    readMark: (folder) => wrapRead(folder, readMark(pathOf(folder))).then((mark) => mark?.count),
     openMark: (folder) => inFolder(pathOf(folder), () => SyncMark.open(pathOf(folder))),
-    readTable: (folder, take, pace) => readLevel(place(folder), take, pace),
-    openTable: (folder, original) =>
+    readDb: (folder, take, throttle) => readLevelDb(locationOf(folder), take, throttle),
+    openDb: (folder, original) =>
       inFolder(pathOf(folder), () =>
-        openTable(place(folder), original === undefined ? undefined : place(original), writeBufferBytes),
+        openCheckpointDb(
+          locationOf(folder),
+          original === undefined ? undefined : locationOf(original),
+          writeBufferBytes,
+        ),
       ),
-    trimTable: (folder) => writing(trimLevel(place(folder))),
-    room: () => roomOf(directory),
+    trimDb: (folder) => wrapWrite(trimLevelDb(locationOf(folder))),
+    diskSpace: () => readDiskSpace(directory),
     damaged: (damage) => dataDamaged(directory, { ...damage, file: join(root, damage.file) }),
   }
 }
@@ -87,15 +92,15 @@ async function makeFolder(path: string): Promise<void> {
   await syncFolder(dirname(path))
 }
 
-async function readRanges(path: string, ranges: readonly Range[]): Promise<readonly Buffer[]> {
+async function readRanges(path: string, ranges: readonly ByteRange[]): Promise<readonly Buffer[]> {
   const file = await open(path)
   try {
-    const pieces: Buffer[] = []
+    const buffers: Buffer[] = []
     for (const { from, length } of ranges) {
       const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, from)
-      pieces.push(buffer.subarray(0, bytesRead))
+      buffers.push(buffer.subarray(0, bytesRead))
     }
-    return pieces
+    return buffers
   } finally {
     await file.close()
   }
@@ -104,10 +109,10 @@ async function readRanges(path: string, ranges: readonly Range[]): Promise<reado
 async function openToAppend(
   path: string,
   length: number,
-  failed: (error: unknown) => Error,
+  toWriteError: (error: unknown) => Error,
   hold: WriteHold | undefined,
 ): Promise<AppendFile> {
-  const file = await open(path, APPENDING, 0o600)
+  const file = await open(path, APPEND_FLAGS, 0o600)
   try {
     await file.truncate(length)
     await Promise.all([file.sync(), syncFolder(dirname(path))])
@@ -121,9 +126,9 @@ async function openToAppend(
       try {
         if (hold?.waiting !== undefined) await hold.waiting
         for (let at = 0; at < bytes.length; ) at += await writeAt(file, bytes, at, end + at)
-        if (!SYNCS_ITSELF) await file.datasync()
+        if (!USES_O_DSYNC) await file.datasync()
       } catch (error) {
-        throw failed(error)
+        throw toWriteError(error)
       }
       end += bytes.length
     },
@@ -131,7 +136,7 @@ async function openToAppend(
   }
 }
 
-/** The method of `FileHandle` costs several promises more, in every turn. */
+/** Uses the callback API, because `FileHandle.write` allocates several more promises on every log write. */
 function writeAt({ fd }: FileHandle, bytes: Buffer, from: number, position: number): Promise<number> {
   return new Promise((resolve, reject) => {
     write(fd, bytes, from, bytes.length - from, position, (error, count) => (error ? reject(error) : resolve(count)))

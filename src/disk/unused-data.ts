@@ -1,4 +1,7 @@
-/** The data of a lone member that holds nothing, as the Debian package starts one. They give way to a cluster or a backup. */
+/**
+ * Detects the data of an empty single-member cluster, such as the Debian package starts. A new cluster or a restored backup may replace
+ * such data.
+ */
 import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncFolder } from '../platform/sync-folder.ts'
@@ -6,9 +9,9 @@ import { EntryKind } from '../raft/types.ts'
 import type { StoredMemberState } from '../replica/disk.ts'
 import { isOfKind } from '../store/commands/command-codec.ts'
 import { ROOT } from '../store/tree/path.ts'
-import { NOTE_FILE } from './identity-file.ts'
+import { IDENTITY_FILE } from './identity-file.ts'
 
-/** The log counts too: what it holds may not be applied yet. */
+/** The log is checked too, since its entries may not be applied yet. */
 export function isUnused({ raft, store }: StoredMemberState): boolean {
   const isBookkeeping = raft.entries.every(({ kind, data }) =>
     kind === EntryKind.command
@@ -19,11 +22,11 @@ export function isUnused({ raft, store }: StoredMemberState): boolean {
   return isBookkeeping && isEmpty && store.appliedIndex > 0 && store.members.list().length === 1
 }
 
-/** Moves the closed database to a name with a dot, with which the directory still counts as empty. @returns that path. */
+/** Renames the closed database to a dot name, so that the directory counts as empty. @returns the new path. */
 export async function setUnusedAside(directory: string): Promise<string> {
   const aside = join(directory, `.unused-${Date.now()}`)
-  // First: after a crash, a note without data would mean that they were lost.
-  await rm(join(directory, NOTE_FILE), { force: true })
+  // Delete `cluster.json` first: after a crash, that file without a database would indicate lost data.
+  await rm(join(directory, IDENTITY_FILE), { force: true })
   await syncFolder(directory)
   await rename(join(directory, 'db'), aside)
   return aside

@@ -1,41 +1,41 @@
 /**
- * How large a folder is and how much room it has, for operators: not exact, and never waited for.
+ * Measures the size of a folder and the free space of its file system, for operators.
  *
- * Owns: asking the file system now and then, when somebody wants to know. Leaves to others: what is in the folder.
+ * The values are approximate. They are cached, and refreshed in the background when they are read.
  */
 
 import { existsSync } from 'node:fs'
 import { readdir, stat, statfs } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 
-/** A size is told for so long before the folder is looked at again. Milliseconds. */
-const FRESH_MS = 5_000
+/** How long a measurement is cached. */
+const CACHE_MS = 5_000
 
-/** The file system that a folder is on. */
-export interface Room {
-  /** What this user may still write. */
+/** The free and total space of a file system. */
+export interface DiskSpace {
+  /** The space that is available to this user. */
   readonly freeBytes: number
   readonly allBytes: number
 }
 
-/** Undefined: the file system does not tell. */
-export async function roomOf(path: string): Promise<Room | undefined> {
+/** Returns undefined if the file system does not report its size. */
+export async function readDiskSpace(path: string): Promise<DiskSpace | undefined> {
   try {
-    const room = roomIn(await statfs(path))
-    return room.allBytes > 0 ? room : undefined
+    const space = toDiskSpace(await statfs(path))
+    return space.allBytes > 0 ? space : undefined
   } catch {
     return undefined
   }
 }
 
 /** The path, or the nearest folder above it that exists. */
-export function existingPartOf(path: string): string {
-  return existsSync(path) || dirname(path) === path ? path : existingPartOf(dirname(path))
+export function nearestExistingPath(path: string): string {
+  return existsSync(path) || dirname(path) === path ? path : nearestExistingPath(dirname(path))
 }
 
-/** Blocks are counted in `frsize`. `bsize` is only what the system likes to write at once, and 256 times as much under Docker Desktop. */
-export function roomIn(counts: { bavail: number; blocks: number; bsize: number; frsize?: number }): Room {
-  // Older releases of Node.js do not tell it.
+/** Blocks are counted in units of `frsize`. `bsize` is only the preferred I/O size, which is 256 times larger under Docker Desktop. */
+export function toDiskSpace(counts: { bavail: number; blocks: number; bsize: number; frsize?: number }): DiskSpace {
+  // Older releases of Node.js do not report `frsize`.
   const unit = counts.frsize || counts.bsize
   return { freeBytes: counts.bavail * unit, allBytes: counts.blocks * unit }
 }
@@ -43,52 +43,52 @@ export function roomIn(counts: { bavail: number; blocks: number; bsize: number; 
 export class DiskUsage {
   readonly #path: string
   #bytes: number | undefined
-  #room: Room | undefined
-  #lookedAtMs = Number.NEGATIVE_INFINITY
+  #space: DiskSpace | undefined
+  #refreshedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(path: string) {
     this.#path = path
-    this.#look()
+    this.#refresh()
   }
 
-  /** Of all files, when it was last looked at; undefined: that has not been. Looks again where that is long ago. */
+  /** The total size of the files at the last measurement, or undefined before the first. Starts a new measurement if that one is stale. */
   get bytes(): number | undefined {
-    this.#lookAgain()
+    this.#refreshIfStale()
     return this.#bytes
   }
 
-  /** The same for the file system around them. */
-  get room(): Room | undefined {
-    this.#lookAgain()
-    return this.#room
+  /** The file system's space at the last measurement. */
+  get space(): DiskSpace | undefined {
+    this.#refreshIfStale()
+    return this.#space
   }
 
-  #lookAgain(): void {
-    if (performance.now() - this.#lookedAtMs >= FRESH_MS) this.#look()
+  #refreshIfStale(): void {
+    if (performance.now() - this.#refreshedAtMs >= CACHE_MS) this.#refresh()
   }
 
-  #look(): void {
-    this.#lookedAtMs = performance.now()
-    void roomOf(this.#path).then((room) => {
-      this.#room = room ?? this.#room
+  #refresh(): void {
+    this.#refreshedAtMs = performance.now()
+    void readDiskSpace(this.#path).then((space) => {
+      this.#space = space ?? this.#space
     })
     sizeOf(this.#path).then(
       (bytes) => {
         this.#bytes = bytes
       },
-      // Not being able to tell a size is nobody's failure.
+      // A failed measurement is not an error.
       () => undefined,
     )
   }
 }
 
-/** Of all files below a folder. */
+/** The total size of all files below a folder. */
 export async function sizeOf(path: string): Promise<number> {
   const files = (await readdir(path, { recursive: true, withFileTypes: true })).filter((entry) => entry.isFile())
   return sizeOfFiles(files.map(({ parentPath, name }) => join(parentPath, name)))
 }
 
-/** A file that is gone by now counts nothing, and one with two names counts once. */
+/** A file that has been deleted counts as 0, and hard links to one file count once. */
 export async function sizeOfFiles(paths: readonly string[]): Promise<number> {
   const found = await Promise.all(paths.map((path) => stat(path).catch(() => undefined)))
   const sizes = new Map(found.map((file) => [file !== undefined && file.nlink > 1 ? file.ino : file, file?.size ?? 0]))

@@ -1,37 +1,43 @@
 /**
- * Reads all data again while the member runs.
+ * Verifies the checkpoint and the history while the member runs.
  *
- * Owns: telling damage from files that only changed meanwhile. Leaves to others: the pace, and what is done about damage
- * (`server/health/scrub.ts`).
+ * It distinguishes damage from files that merely changed during the read. `server/health/scrub.ts` sets the rate and handles damage.
  */
 import type { Index } from '../raft/types.ts'
 import type { Damage } from '../store/errors.ts'
 import type { Generation } from './checkpoint/generation.ts'
-import { folderOf, type Head } from './checkpoint/head.ts'
+import { type CheckpointHeader, generationFolder } from './checkpoint/header.ts'
 import { readCheckpoint } from './checkpoint/read.ts'
-import { isDamage, LAST_WRITES } from './errors.ts'
-import type { Files, Pace } from './files.ts'
-import { lastOf, type StoredBlock } from './history/block.ts'
+import { isDamage, LAST_WRITES_LOST } from './errors.ts'
+import type { Files, Throttle } from './files.ts'
+import { lastIndexOf, type StoredBlock } from './history/block.ts'
 import type { HistoryFiles } from './history/history-files.ts'
 
-/** LevelDB merges files while they are read, which looks like damage. It is believed when it shows so many times in a row. */
+/**
+ * LevelDB may compact files while they are read, which looks like damage. Damage is reported only after this many consecutive failed
+ * attempts.
+ */
 const ATTEMPTS = 3
 
-export interface Findings {
-  /** Of the log or the checkpoint. Its `file` begins at the data directory. */
+export interface VerifyResult {
+  /** Damage to the log or the checkpoint. Its `file` is relative to the data directory. */
   readonly damage: Damage | undefined
-  /** Past events up to this index cannot be read. 0: all can. */
+  /** Past events up to this index are unreadable. 0 if all are readable. */
   readonly lostTo: number
 }
 
-export async function verifyCheckpoint(files: Files, generation: Generation, pace: Pace): Promise<Damage | undefined> {
+export async function verifyCheckpoint(
+  files: Files,
+  generation: Generation,
+  throttle: Throttle,
+): Promise<Damage | undefined> {
   let damage: Damage | undefined
   for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
-    const release = generation.table?.hold()
+    const release = generation.db?.pinFiles()
     const { number, savedIndex } = generation
     try {
-      const read = await readCheckpoint(files, number, { pace })
-      const flaw = read.flaw ?? rollback(number, read.head, savedIndex)
+      const read = await readCheckpoint(files, number, { throttle })
+      const flaw = read.flaw ?? detectRollback(number, read.head, savedIndex)
       if (flaw === undefined) return undefined
       damage = files.damaged(flaw).damage
     } catch (error) {
@@ -44,22 +50,22 @@ export async function verifyCheckpoint(files: Files, generation: Generation, pac
   return damage
 }
 
-/** A journal that has lost its end leaves an older checkpoint, whose proof holds. The log may no longer reach back to it. */
-function rollback(generation: number, { marks }: Head, savedIndex: Index): Damage | undefined {
+/** A truncated journal leaves an older checkpoint whose proof is still valid. The log may no longer reach back to that checkpoint. */
+function detectRollback(generation: number, { marks }: CheckpointHeader, savedIndex: Index): Damage | undefined {
   if (marks.appliedIndex >= savedIndex) return undefined
   const what = `it stands at entry ${marks.appliedIndex}, and was saved at entry ${savedIndex}`
-  return { file: folderOf(generation), what, missing: LAST_WRITES }
+  return { file: generationFolder(generation), what, missing: LAST_WRITES_LOST }
 }
 
-/** The caller holds the blocks. */
+/** Returns the last index of the newest damaged block, or 0. The caller must keep the blocks from being deleted. */
 export async function verifyHistory(
   history: HistoryFiles,
   blocks: readonly StoredBlock[],
-  pace: Pace,
+  throttle: Throttle,
 ): Promise<number> {
   for (const block of blocks.toReversed()) {
-    if ((await history.read(block)) === undefined) return lastOf(block)
-    await pace(block.bytes)
+    if ((await history.read(block)) === undefined) return lastIndexOf(block)
+    await throttle(block.bytes)
   }
   return 0
 }

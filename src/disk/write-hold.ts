@@ -1,8 +1,8 @@
 /**
- * Holds up the writes of a member whose files are gone.
+ * Blocks the writes of a member whose files have been deleted.
  *
- * Owns: the wait. A write that went on would be acknowledged and lost. One that failed would end the process, whose memory may have the last
- * copy. To the cluster a hold looks like a disk that hangs. Leaves to others: ending it (`server/health/directory-watch.ts`).
+ * A write that succeeded would be acknowledged and then lost. A write that failed would end the process, whose memory may hold the last
+ * copy. To the cluster, a hold looks like a hung disk. `server/health/directory-watch.ts` ends the hold.
  */
 import { StoreError } from '../store/errors.ts'
 
@@ -10,12 +10,12 @@ export class WriteHold {
   #isAllowed = false
   #hold: PromiseWithResolvers<void> | undefined
 
-  /** Whether somebody is there who will end a hold. */
+  /** Whether holds are enabled, which requires a watcher that will end them. */
   get isAllowed(): boolean {
     return this.#isAllowed
   }
 
-  /** Undefined while writes may go on. */
+  /** Resolves when the hold ends. Undefined while writes may proceed. */
   get waiting(): Promise<void> | undefined {
     return this.#hold?.promise
   }
@@ -24,7 +24,7 @@ export class WriteHold {
     this.#isAllowed = true
   }
 
-  /** @returns false if it is not allowed. */
+  /** @returns false if holds are not allowed. */
   begin(): boolean {
     if (this.#isAllowed) this.#hold ??= Promise.withResolvers()
     return this.#isAllowed
@@ -35,8 +35,8 @@ export class WriteHold {
     this.#hold = undefined
   }
 
-  /** The member stops. If writes are being held, they fail from now on. */
-  giveUp(): void {
+  /** Called when the member stops. Writes that are being held fail from now on. */
+  abort(): void {
     this.#isAllowed = false
     this.#hold?.promise.catch(() => {})
     this.#hold?.reject(new StoreError('MUSTER_DISK_FAILED', 'cannot save the data: the data directory is gone'))

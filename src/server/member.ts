@@ -112,7 +112,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   const { store, members } = replica
   const identityFile = new IdentityFile({ directory, clusterId, memberId: id, store, log, roster: members.bindings })
   const rewritten = (): void => {
-    identityFile.renew()
+    identityFile.ensureExists()
     scrub.hurry()
   }
   const directoryWatch = new DirectoryWatch({ directory, disk, driver, replica, log, rewritten })

@@ -4,7 +4,7 @@
  * Owns: the shapes. Leaves to `member.ts` how one is put together.
  */
 import type { Duplex } from 'node:stream'
-import type { Room } from '../disk/usage.ts'
+import type { DiskSpace } from '../disk/usage.ts'
 import type { ComparisonPace } from './health/consistency-check.ts'
 import type { SkippedTime } from './skipped-time.ts'
 
@@ -60,7 +60,7 @@ export interface MemberHome {
   /** Ends a start that waits for the other members. */
   readonly signal?: AbortSignal | undefined
   /** Tells how much room its disk has. For tests. */
-  readonly room?: () => Promise<Room | undefined>
+  readonly room?: () => Promise<DiskSpace | undefined>
   /** How much memory it may use. For tests. */
   readonly memoryBytes?: number
 }

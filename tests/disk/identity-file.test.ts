@@ -2,7 +2,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { type ClusterNote, IdentityFile, readNote, writeNote } from '../../src/disk/identity-file.ts'
+import { IdentityFile, type IdentityRecord, readIdentityFile, writeIdentityFile } from '../../src/disk/identity-file.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { singleMemberBindings } from '../../src/replica/membership/binding-table.ts'
 import { bootstrap } from '../../src/replica/start/bootstrap.ts'
@@ -10,7 +10,7 @@ import { eventually } from '../support/eventually.ts'
 import { RecordedLog } from '../support/peer-members.ts'
 import { scratchDir } from '../support/scratch.ts'
 
-const NOTE: ClusterNote = {
+const NOTE: IdentityRecord = {
   clusterId: 'cafe',
   memberId: memberId('a1'),
   members: [{ id: 'a1', name: 'a', peerURLs: ['http://127.0.0.1:1'], clientURLs: [] }],
@@ -18,10 +18,10 @@ const NOTE: ClusterNote = {
 
 test('a note is read as it was written; with any byte changed it is unreadable', async () => {
   const directory = await scratchDir()
-  expect(await readNote(directory)).toBeUndefined()
-  await writeNote(directory, NOTE)
+  expect(await readIdentityFile(directory)).toBeUndefined()
+  await writeIdentityFile(directory, NOTE)
   expect(await readdir(directory)).toEqual(['cluster.json'])
-  expect(await readNote(directory)).toEqual(NOTE)
+  expect(await readIdentityFile(directory)).toEqual(NOTE)
   const path = join(directory, 'cluster.json')
   const bytes = await readFile(path)
   // All but the line's end: what that is does not matter.
@@ -29,7 +29,7 @@ test('a note is read as it was written; with any byte changed it is unreadable',
     const changed = Buffer.from(bytes)
     changed[at] = (changed[at] ?? 0) ^ 1
     await writeFile(path, changed)
-    expect(await readNote(directory), `byte ${at}`).toBe('unreadable')
+    expect(await readIdentityFile(directory), `byte ${at}`).toBe('unreadable')
   }
 })
 
@@ -40,7 +40,7 @@ test('the note of a running member follows its list of members', async () => {
   const keeper = new IdentityFile({ directory, ...raft.identity, store, roster, log: new RecordedLog() })
   onTestFinished(() => keeper.stop())
   const noted = async () => {
-    const note = await readNote(directory)
+    const note = await readIdentityFile(directory)
     return typeof note === 'object' ? note.members.map(({ peerURLs }) => peerURLs[0]) : []
   }
   await eventually('the first note', async () => (await noted()).join() === 'http://127.0.0.1:1')

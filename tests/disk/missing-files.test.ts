@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Database } from '../../src/disk/database.ts'
 import { diskFailed, openFailed } from '../../src/disk/errors.ts'
-import { levelAt } from '../../src/disk/leveldb/level-table.ts'
+import { createLevelDb } from '../../src/disk/leveldb/checkpoint-db.ts'
 import { readSegment, segmentsIn } from '../../src/disk/wal/record.ts'
 import { contentOf, LoneMember, seeded } from '../support/data-damage.ts'
 import { type FileKind, filesOf, fingerprint, flipBit } from '../support/random-damage.ts'
@@ -173,7 +173,7 @@ test.each([
   const { directory } = made
   const [file] = await filesOf(directory, 'manifest')
   await fault(made)
-  const level = levelAt({ directory, folder: KEYS }, { createIfMissing: false })
+  const level = createLevelDb({ directory, folder: KEYS }, { createIfMissing: false })
   const said = await level.open().catch((error: unknown) => error)
   for (const error of [openFailed(directory, said), diskFailed(directory, 'read', said)]) {
     expect(error).toMatchObject({ code: 'MUSTER_DATA_DAMAGED', damage: { file, what } })

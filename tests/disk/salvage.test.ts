@@ -2,8 +2,8 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { mergeRemains } from '../../src/disk/salvage/merge.ts'
-import { readRemains } from '../../src/disk/salvage/remains.ts'
+import { mergeSalvageableData } from '../../src/disk/salvage/merge.ts'
+import { readSalvageableData } from '../../src/disk/salvage/salvageable-data.ts'
 import { FeatureLevel } from '../../src/store/commands/feature-level.ts'
 import { type Bounds, contentOf, LoneMember, noise, seeded, valuesOf } from '../support/data-damage.ts'
 import { flipIn } from '../support/random-damage.ts'
@@ -36,9 +36,9 @@ async function stopped(bounds: Partial<Bounds> = {}, valueBytes = 256) {
 /** The keys that a member has after a salvage. */
 async function salvaged(directory: string): Promise<ReadonlyMap<string, string>> {
   await expect(LoneMember.start(directory)).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
-  const remains = await readRemains(directory)
+  const remains = await readSalvageableData(directory)
   expect(remains.lost).toBeGreaterThan(0)
-  const { store } = mergeRemains(remains, Date.now())
+  const { store } = mergeSalvageableData(remains, Date.now())
   return valuesOf(store)
 }
 
@@ -67,9 +67,9 @@ test('the log restores a write that passed its fence, and none that a revoked lo
   await write('bo')
   await expect(write('ann')).rejects.toThrow(/refused/)
   await member.stop()
-  const remains = await readRemains(directory)
+  const remains = await readSalvageableData(directory)
   const nodes = new Map([...remains.nodes].filter(([key]) => key !== '/bo'))
-  const { store } = mergeRemains({ ...remains, nodes, events: [] }, Date.now())
+  const { store } = mergeSalvageableData({ ...remains, nodes, events: [] }, Date.now())
   expect([...valuesOf(store).keys()]).toEqual(['/bo'])
 })
 
@@ -115,19 +115,19 @@ async function withHole() {
   await member.do(swap('last'))
   await member.kill()
   await flipIn(directory, 'segment', 'LOST-RECORD')
-  return { before: member.store, remains: await readRemains(directory) }
+  return { before: member.store, remains: await readSalvageableData(directory) }
 }
 
 test('after a lost record every other write keeps its index and its outcome', async () => {
   const { before, remains } = await withHole()
-  const { store, doubtful } = mergeRemains(remains, Date.now())
+  const { store, doubtful } = mergeSalvageableData(remains, Date.now())
   expect(contentOf(store)).toEqual(contentOf(before).filter((line) => !line.startsWith('/lock')))
   expect(doubtful).toEqual([])
 })
 
 test('where an older log does not tell the outcomes, every key that differs is named', async () => {
   const { before, remains } = await withHole()
-  const { store, doubtful } = mergeRemains({ ...remains, steps: new Map() }, Date.now())
+  const { store, doubtful } = mergeSalvageableData({ ...remains, steps: new Map() }, Date.now())
   const [was, is] = [valuesOf(before), valuesOf(store)]
   const differing = [...was.keys(), ...is.keys()].filter((key) => was.get(key) !== is.get(key))
   expect(differing).toEqual(expect.arrayContaining(['/counter', '/lock']))

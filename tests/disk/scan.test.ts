@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Files } from '../../src/disk/files.ts'
+import { createLevelDb } from '../../src/disk/leveldb/checkpoint-db.ts'
 import { FieldError } from '../../src/disk/leveldb/fields.ts'
-import { levelAt } from '../../src/disk/leveldb/level-table.ts'
-import { unsnap } from '../../src/disk/leveldb/snappy.ts'
+import { snappyDecompress } from '../../src/disk/leveldb/snappy.ts'
 import { systemFiles } from '../../src/disk/system-files.ts'
 import type { Row } from '../../src/store/saving/rows.ts'
 import { anyText } from '../support/any-text.ts'
@@ -20,7 +20,7 @@ const FOLDER = 'keys-1'
 
 async function scanned(files: Files): Promise<readonly Entry[]> {
   const found: Entry[] = []
-  const flaw = await files.readTable(FOLDER, (rows, from, to) => {
+  const flaw = await files.readDb(FOLDER, (rows, from, to) => {
     for (let at = from; at < to; at += 1) {
       const row = rows.span(at)
       found.push([row.key().toString('latin1'), row.value().toString('latin1')])
@@ -32,7 +32,7 @@ async function scanned(files: Files): Promise<readonly Entry[]> {
 
 /** What LevelDB shows. Opening it moves the journal into a table. */
 async function viewed(directory: string): Promise<readonly Entry[]> {
-  await using db = levelAt({ directory, folder: FOLDER }, { createIfMissing: false })
+  await using db = createLevelDb({ directory, folder: FOLDER }, { createIfMissing: false })
   return (await db.iterator().all()).map(([key, value]) => [key.toString('latin1'), value.toString('latin1')])
 }
 
@@ -41,7 +41,7 @@ async function written(lives: readonly (readonly (readonly Row[])[])[]): Promise
   const directory = await scratchDir()
   const files = systemFiles(directory, '')
   for (const [life, batches] of lives.entries()) {
-    const table = await files.openTable(
+    const table = await files.openDb(
       life === lives.length - 1 ? FOLDER : `life-${life}`,
       life === 0 ? undefined : `life-${life - 1}`,
     )
@@ -120,7 +120,7 @@ test('what is no packed block is refused, and read no further than it goes', () 
       // A length that fits into memory, then anything.
       const packed = Buffer.from([20, ...bytes])
       try {
-        expect(unsnap(packed)).toHaveLength(20)
+        expect(snappyDecompress(packed)).toHaveLength(20)
       } catch (error) {
         expect(error).toBeInstanceOf(FieldError)
       }

@@ -1,7 +1,7 @@
 /** Where room is short, checkpoints must not get ahead of a compaction: each of them takes room that the compaction needs. */
 import { setImmediate as nextPass } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { SpareRoom } from '../../src/disk/spare-room.ts'
+import { SpareSpace } from '../../src/disk/spare-space.ts'
 import { MemoryFiles } from '../support/memory-files.ts'
 import { command } from '../support/store-rig.ts'
 import { DiskRig } from './disk-rig.ts'
@@ -35,13 +35,13 @@ test.for([
 ] as const)(
   'a checkpoint also waits for a compaction that lines up later, if room is short (%#)',
   async ([room, expected]) => {
-    const spare = new SpareRoom(async () => room)
+    const spare = new SpareSpace(async () => room)
     const order: string[] = []
     const scrubEnd = Promise.withResolvers<void>()
-    const scrub = spare.use(() => scrubEnd.promise.then(() => order.push('scrub')))
+    const scrub = spare.runExclusive(() => scrubEnd.promise.then(() => order.push('scrub')))
     const checkpoint = spare.waitIfShort().then(() => order.push('checkpoint'))
     await nextPass()
-    const compaction = spare.use(() => nextPass().then(() => order.push('compaction')))
+    const compaction = spare.runExclusive(() => nextPass().then(() => order.push('compaction')))
     scrubEnd.resolve()
     await Promise.all([scrub, checkpoint, compaction])
     expect(order).toEqual(expected)

@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { DiskUsage, roomIn } from '../../src/disk/usage.ts'
+import { DiskUsage, toDiskSpace } from '../../src/disk/usage.ts'
 import { eventually } from '../support/eventually.ts'
 import { scratchDir } from '../support/scratch.ts'
 
@@ -24,6 +24,6 @@ test('a folder that is not there has no size, and nobody is told of an error', a
 
 test('blocks are counted in frsize, and in bsize only where the system does not tell that', () => {
   const counts = { bavail: 10, blocks: 100, bsize: 1024 * 1024 }
-  expect(roomIn({ ...counts, frsize: 4096 })).toEqual({ freeBytes: 40_960, allBytes: 409_600 })
-  for (const told of [counts, { ...counts, frsize: 0 }]) expect(roomIn(told).freeBytes).toBe(10 * 1024 * 1024)
+  expect(toDiskSpace({ ...counts, frsize: 4096 })).toEqual({ freeBytes: 40_960, allBytes: 409_600 })
+  for (const told of [counts, { ...counts, frsize: 0 }]) expect(toDiskSpace(told).freeBytes).toBe(10 * 1024 * 1024)
 })

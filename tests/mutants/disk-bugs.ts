@@ -22,7 +22,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'the system is not told to sync what is appended',
     file: SYSTEM,
-    find: '(SYNCS_ITSELF ? constants.O_DSYNC : 0)',
+    find: '(USES_O_DSYNC ? constants.O_DSYNC : 0)',
     put: '0',
     risks: 'data',
     test: SYNCED_TEST,
@@ -38,7 +38,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'the checksum of a record is not checked',
     file: 'src/disk/wal/record.ts',
-    find: '!== bytes.readUInt32BE(from + BODY_SUM_AT)) continue',
+    find: '!== bytes.readUInt32BE(from + BODY_CRC_AT)) continue',
     put: '< 0) continue',
     risks: 'data',
     test: RECOVER_TEST,
@@ -54,7 +54,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'a log that ends before its mark is served',
     file: RECOVER,
-    find: 'Math.max(marked, ',
+    find: 'Math.max(markCount, ',
     put: 'Math.max(0, ',
     risks: 'data',
     test: RECOVER_TEST,
@@ -70,7 +70,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'a segment is deleted while the history refers to it',
     file: 'src/disk/garbage.ts',
-    find: ' && !referred.has(segment.number)',
+    find: ' && !referenced.has(segment.number)',
     put: '',
     risks: 'data',
     test: LOG_TEST,

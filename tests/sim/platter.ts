@@ -23,8 +23,8 @@ export class Platter {
   readonly appended = (path: string, bytes: Buffer, position: number): void => {
     const [segment] = segmentsIn([basename(path)])
     if (segment === undefined) return
-    for (const { facts, entries, firstSegment } of readSegment(bytes, segment.salt, position).records) {
-      this.facts = withChanges(this.facts, facts)
+    for (const { metadata, entries, firstSegment } of readSegment(bytes, segment.salt, position).records) {
+      this.facts = withChanges(this.facts, metadata)
       if (position === 0 && firstSegment === segment.number) this.#entries = []
       appendEntries(this.#entries, entries)
     }

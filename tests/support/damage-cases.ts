@@ -7,8 +7,8 @@
 import { cp } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { mergeRemains } from '../../src/disk/salvage/merge.ts'
-import { readRemains } from '../../src/disk/salvage/remains.ts'
+import { mergeSalvageableData } from '../../src/disk/salvage/merge.ts'
+import { readSalvageableData } from '../../src/disk/salvage/salvageable-data.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import type { Event } from '../../src/store/events/event.ts'
 import { type Bounds, below, contentOf, LoneMember, type Random, seeded, valuesOf } from './data-damage.ts'
@@ -99,7 +99,7 @@ async function expectRepair(member: LoneMember, of: Written, directory: string, 
 /** Whatever is made of the remains, each key has a value that it was once given. */
 async function expectSalvage(directory: string, { events }: Written): Promise<void> {
   const given = new Set(events.map(({ node }) => `${node.key} ${node.value}`))
-  const { store } = mergeRemains(await readRemains(directory), Date.now())
+  const { store } = mergeSalvageableData(await readSalvageableData(directory), Date.now())
   expect([...valuesOf(store)].filter(([key, value]) => !given.has(`${key} ${value}`))).toEqual([])
 }
 

@@ -4,10 +4,10 @@
  * Owns: what a power cut does. Of an append that is under way any sectors may be there. A batch of a table is there whole or not at all.
  * Removed files may come back, and the mark may lag. Leaves to its user when a sync ends.
  */
-import { ANY_KEY, dataDamaged } from '../../src/disk/errors.ts'
-import type { AppendFile, Files, Table } from '../../src/disk/files.ts'
+import { ANY_KEY_LOST, dataDamaged } from '../../src/disk/errors.ts'
+import type { AppendFile, CheckpointDb, Files } from '../../src/disk/files.ts'
 import { Storage } from '../../src/disk/storage.ts'
-import type { Room } from '../../src/disk/usage.ts'
+import type { DiskSpace } from '../../src/disk/usage.ts'
 import { NO_LOG, recoverLog } from '../../src/disk/wal/recover.ts'
 import { RowBlock } from '../../src/store/saving/row-block.ts'
 
@@ -44,7 +44,7 @@ export class MemoryFiles {
   /** Undefined: there is none. */
   mark: number | undefined
   /** What it tells. It takes any write all the same. */
-  room: Room | undefined
+  room: DiskSpace | undefined
   #syncedMark = 0
   #salts = 0
   /** What a power cut does to each write that is under way. */
@@ -90,7 +90,7 @@ export class MemoryFiles {
         access.isOver?.() ? new Promise<never>(() => {}) : act(...parts)
     const damaged: Files['damaged'] = (damage) => dataDamaged('memory', damage)
     const found = <T>(file: string, content: T | undefined): T => {
-      if (content === undefined) throw damaged({ file, what: 'it is missing', missing: ANY_KEY })
+      if (content === undefined) throw damaged({ file, what: 'it is missing', missing: ANY_KEY_LOST })
       return content
     }
     const change = (act: () => void) => (access.isOver?.() ? undefined : act())
@@ -113,15 +113,15 @@ export class MemoryFiles {
           close: () => DONE,
         }
       }),
-      readTable: alive((folder, take) => {
+      readDb: alive((folder, take) => {
         const rows = [...found(folder, this.tables.get(folder))]
         const block = RowBlock.of(rows.map(([key, value]) => ({ type: 'put', key: Buffer.from(key, 'latin1'), value })))
         take(block, 0, block.count)
         return undefined
       }),
-      trimTable: () => DONE,
-      room: async () => this.room,
-      openTable: alive((folder, original) => {
+      trimDb: () => DONE,
+      diskSpace: async () => this.room,
+      openDb: alive((folder, original) => {
         this.tables.set(folder, new Map(original === undefined ? [] : found(original, this.tables.get(original))))
         return this.#table(folder, found(folder, this.tables.get(folder)), access)
       }),
@@ -176,10 +176,10 @@ export class MemoryFiles {
     }
   }
 
-  #table(folder: string, rows: Rows, access: Access): Table {
+  #table(folder: string, rows: Rows, access: Access): CheckpointDb {
     let batch: (readonly [string, Buffer | undefined])[] = []
     return {
-      isWorn: false,
+      needsReopen: false,
       get: async (key) => rows.get(key.toString('latin1')),
       put: (key, value) => void batch.push([key.toString('latin1'), Buffer.from(value)]),
       del: (key) => void batch.push([key.toString('latin1'), undefined]),
@@ -192,7 +192,7 @@ export class MemoryFiles {
         return this.#sync(folder, access, land, (random) => random.below(2) === 0 && land())
       },
       compact: access.compact ?? (() => DONE),
-      hold: () => () => DONE,
+      pinFiles: () => () => DONE,
       close: () => DONE,
     }
   }

@@ -1,12 +1,12 @@
 /** The bytes of a snapshot file, made of a store that a test filled. */
-import { type SnapshotHead, writeSnapshot } from '../../src/disk/backup/format.ts'
+import { type SnapshotHeader, writeSnapshot } from '../../src/disk/backup/format.ts'
 import { sendState } from '../../src/store/saving/snapshot.ts'
 import { StoreRig } from './store-rig.ts'
 
 /** @param head what differs from what the store says. */
 export async function savedSnapshot(
   fill: (rig: StoreRig) => void,
-  head: Partial<SnapshotHead> = {},
+  head: Partial<SnapshotHeader> = {},
 ): Promise<{ readonly rig: StoreRig; readonly bytes: Buffer }> {
   const rig = new StoreRig()
   fill(rig)

@@ -1,7 +1,7 @@
 /** A LevelDB with the smallest buffers that it takes, so that little data fill many tables on many levels. */
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
-import type { LevelDb } from '../../src/disk/leveldb/level-table.ts'
+import type { LevelDb } from '../../src/disk/leveldb/checkpoint-db.ts'
 
 /** Opens the database in the folder `db` of `directory`, as a member has it, and makes it when there is none. */
 export async function openSmallLevel(directory: string): Promise<LevelDb> {

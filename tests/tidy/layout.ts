@@ -302,7 +302,7 @@ export const RAFT_ORDER: readonly (readonly string[])[] = [
 ]
 
 /** The only files that may import `level`. */
-export const LEVEL_FILES: readonly string[] = ['src/disk/leveldb/level-table.ts']
+export const LEVEL_FILES: readonly string[] = ['src/disk/leveldb/checkpoint-db.ts']
 
 /** Folders whose files take no clock, timer, promise, random source or locale. */
 export const PURE_FOLDERS: readonly string[] = [

@@ -11,7 +11,7 @@ import type { Command } from 'commander'
 import { type DataDirectoryOwner, ownerOf } from '../../../src/disk/backup/data-directory-owner.ts'
 import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
 import { saveTo } from '../../../src/disk/backup/save.ts'
-import { holdsEtcd } from '../../../src/disk/etcd/etcd-folder.ts'
+import { hasEtcdData } from '../../../src/disk/etcd/etcd-folder.ts'
 import { type ClusterIdentity, describeIdentity, isSameCluster } from '../../../src/platform/cluster-identity.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
@@ -69,7 +69,7 @@ async function backUp(made: Command): Promise<void> {
 async function requireOwner(dataDir: string): Promise<DataDirectoryOwner> {
   const owner = await ownerOf(dataDir)
   if (owner !== undefined) return owner
-  if (holdsEtcd(dataDir))
+  if (hasEtcdData(dataDir))
     throw wrong(`${dataDir} is that of an etcd: copy it while etcd is stopped, or use muster export --from-data-dir`)
   throw wrong(
     `cannot tell which cluster ${dataDir} belongs to: it has no readable cluster.json. Leave out --data-dir to save the cluster at --endpoints`,

@@ -11,11 +11,11 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { MusterClient } from '../../../src/client/client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
-import { type Contents, summarize } from '../../../src/disk/backup/contents.ts'
+import { type SnapshotContents, summarize } from '../../../src/disk/backup/contents.ts'
 import { keepEarlierClusters, newestMs, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
 import { type FormerCopy, formerCopyText } from '../../../src/disk/backup/former-copy.ts'
-import { NOTE_KEY, type SnapshotNote } from '../../../src/disk/backup/last-snapshot.ts'
-import { deliver, type Outlet, openOutlet } from '../../../src/disk/backup/pipe.ts'
+import { LAST_SNAPSHOT_KEY, type LastSnapshotRecord } from '../../../src/disk/backup/last-snapshot.ts'
+import { openStreamOutput, pipeSnapshot, type StreamOutput } from '../../../src/disk/backup/pipe.ts'
 import { saveTo } from '../../../src/disk/backup/save.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { pause } from '../../../src/platform/backoff.ts'
@@ -183,7 +183,7 @@ function reportFormer(former: FormerCopy): void {
 
 async function saveToStream(client: MusterClient, place: string, flags: SaveFlags, signal: AbortSignal): Promise<void> {
   // Before the member is asked: it would not wait long for a pipe to find its reader.
-  const outlet = await openOutlet(place)
+  const outlet = await openStreamOutput(place)
   try {
     await saveOnce(client, place, flags, signal, outlet)
   } finally {
@@ -197,16 +197,16 @@ async function saveOnce(
   file: string,
   flags: SaveFlags,
   signal: AbortSignal,
-  outlet?: Outlet,
+  outlet?: StreamOutput,
 ): Promise<void> {
   const { clusterId, bytes } = await client.openBackup({ signal, isLocal: flags.local === true })
   const progress = new Progress(flags.json === true)
-  let contents: Contents
+  let contents: SnapshotContents
   try {
     const onBytes = (more: number): void => progress.add(more)
     contents = await (outlet === undefined
       ? saveTo({ file, bytes, signal, onBytes, onFormer: reportFormer })
-      : deliver({ outlet, bytes, onBytes }))
+      : pipeSnapshot({ output: outlet, bytes, onBytes }))
   } finally {
     progress.end()
   }
@@ -219,11 +219,13 @@ async function saveOnce(
   if (isStandardOutput(file)) process.stderr.write(`${printable(result)}\n`)
   else printLine(result)
   if (flags.local === true) return
-  const note: SnapshotNote = { clusterId, takenAt: head.takenAt, index: head.index }
-  await client.set(NOTE_KEY, JSON.stringify(note), { signal, timeoutMs: TELL_MS_MAX }).catch((error: unknown) => {
-    if (!(error instanceof Error)) throw error
-    say(`the snapshot is complete, but it could not be recorded in the cluster's metrics: ${failureText(error)}`)
-  })
+  const note: LastSnapshotRecord = { clusterId, takenAt: head.takenAt, index: head.index }
+  await client
+    .set(LAST_SNAPSHOT_KEY, JSON.stringify(note), { signal, timeoutMs: TELL_MS_MAX })
+    .catch((error: unknown) => {
+      if (!(error instanceof Error)) throw error
+      say(`the snapshot is complete, but it could not be recorded in the cluster's metrics: ${failureText(error)}`)
+    })
 }
 
 export function sentenceOf(error: Error): string {

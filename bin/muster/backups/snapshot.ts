@@ -8,15 +8,15 @@
 import process from 'node:process'
 import type { Command } from 'commander'
 import {
-  type Contents,
   childrenOf,
   nodesOf,
   readContents,
   releaseNeeded,
   type SavedNode,
+  type SnapshotContents,
   summarize,
 } from '../../../src/disk/backup/contents.ts'
-import type { SnapshotHead } from '../../../src/disk/backup/format.ts'
+import type { SnapshotHeader } from '../../../src/disk/backup/format.ts'
 import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
 import { checkBootstrap } from '../../../src/server/config/bootstrap.ts'
 import type { Config } from '../../../src/server/config/config.ts'
@@ -116,7 +116,7 @@ async function status(file: string, json: boolean): Promise<void> {
   for (const [name = '', text] of lines) printLine(`${name.padEnd(8)}${text}`)
 }
 
-function takenText({ takenAt }: SnapshotHead): string {
+function takenText({ takenAt }: SnapshotHeader): string {
   return `${takenAt}, ${ago(Date.now() - Date.parse(takenAt))}`
 }
 
@@ -139,7 +139,7 @@ async function show(file: string, path: string, { recursive = false, json = fals
 
 function jsonOf(
   { key, dir, value, createdIndex, modifiedIndex, deadlineMs }: SavedNode,
-  { clockMs }: SnapshotHead,
+  { clockMs }: SnapshotHeader,
 ): string {
   // What was left when the snapshot was taken.
   const ttl = deadlineMs === 0 ? undefined : Math.max(0, Math.ceil((deadlineMs - clockMs) / 1000))
@@ -177,7 +177,7 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
       ? await rootTokenOf(config)
       : undefined
   let access: RestoredAccess = { puts: [], tokens: [], notices: [] }
-  const secure = (contents: Contents): RestoredAccess['puts'] => {
+  const secure = (contents: SnapshotContents): RestoredAccess['puts'] => {
     access = restoredAccess(contents, admin)
     return access.puts
   }

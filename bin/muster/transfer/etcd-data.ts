@@ -5,7 +5,7 @@
  */
 
 import { TransferError } from '../../../src/agents/transfer/errors.ts'
-import { ETCD_FOLDER, holdsEtcd } from '../../../src/disk/etcd/etcd-folder.ts'
+import { ETCD_FOLDER, hasEtcdData } from '../../../src/disk/etcd/etcd-folder.ts'
 import { readEtcd } from '../../../src/disk/etcd/read-etcd.ts'
 import { keysOf } from '../../../src/disk/etcd/rows.ts'
 import type { ProgressDisplay } from '../cli/progress.ts'
@@ -25,7 +25,7 @@ export async function openEtcdData(
   display: ProgressDisplay,
   walDir?: string,
 ): Promise<Source> {
-  if (!holdsEtcd(dataDir)) {
+  if (!hasEtcdData(dataDir)) {
     const sentence = `${dataDir} is no data directory of an etcd: it has no folder ${ETCD_FOLDER} with a log or snapshots`
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', sentence)
   }
@@ -33,8 +33,8 @@ export async function openEtcdData(
   if (data.store.keys.find(prefix) === undefined)
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `${dataDir} has nothing at ${prefix}`)
   if (data.usesApi3) display.say("there are keys of etcd's v3 API too: they stay where they are")
-  const { books } = data.store
-  const protection = protectionOf(books.find('/2/enabled')?.value === 'true', books.find('/2/roles/guest')?.value)
+  const { internal } = data.store
+  const protection = protectionOf(internal.find('/2/enabled')?.value === 'true', internal.find('/2/roles/guest')?.value)
   const saved = { index: data.store.index, clusterId: data.clusterId, clockMs: data.aliveMs, keys: () => keysOf(data) }
   return { source: savedTree(saved, prefix), hidden: true, ...protection }
 }

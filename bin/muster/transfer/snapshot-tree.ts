@@ -8,7 +8,7 @@ import { open } from 'node:fs/promises'
 import { TransferError } from '../../../src/agents/transfer/errors.ts'
 import { nodesOf, readContents } from '../../../src/disk/backup/contents.ts'
 import { isSnapshot } from '../../../src/disk/backup/format.ts'
-import { NOTE_KEY } from '../../../src/disk/backup/last-snapshot.ts'
+import { LAST_SNAPSHOT_KEY } from '../../../src/disk/backup/last-snapshot.ts'
 import { protectionOf } from './protection.ts'
 import { savedTree } from './saved-tree.ts'
 import type { Source } from './source.ts'
@@ -36,7 +36,7 @@ export async function openSnapshotTree(file: string, prefix: string): Promise<So
   if (tree.find(prefix) === undefined)
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `${file} has nothing at ${prefix}`)
   function* keys() {
-    for (const node of nodesOf(tree.find('/'))) if (node.key !== NOTE_KEY) yield node
+    for (const node of nodesOf(tree.find('/'))) if (node.key !== LAST_SNAPSHOT_KEY) yield node
   }
   return {
     source: savedTree({ ...contents.head, keys }, prefix),

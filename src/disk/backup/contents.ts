@@ -1,8 +1,8 @@
 /**
- * What is in a snapshot: its state, rebuilt as a member would rebuild it.
+ * Reads a snapshot file or pipe to its end and rebuilds its state as a member would, so that any damage is found.
  *
- * Owns: reading a file or a pipe to its end, so that whatever is wrong with it is found; counts, and the digest by which two trees are compared.
- * Needs the memory that a member needs for the same keys. Leaves to others: the file's format (`format.ts`), rows (`store/`).
+ * Also computes the counts and the digest by which two trees are compared. It needs as much memory as a member with the same keys. The file
+ * format is in `format.ts`.
  */
 
 import { createHash } from 'node:crypto'
@@ -19,66 +19,66 @@ import { compareUtf8 } from '../../store/tree/listing.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { RESERVED_ROOT, ROOT } from '../../store/tree/path.ts'
 import { BackupError } from './errors.ts'
-import { readSnapshot, type SnapshotHead } from './format.ts'
-import { NOTE_KEY } from './last-snapshot.ts'
+import { readSnapshot, type SnapshotHeader } from './format.ts'
+import { LAST_SNAPSHOT_KEY } from './last-snapshot.ts'
 import { STANDARD_STREAM } from './streams.ts'
 
-/** A snapshot that is intact. */
-export interface Contents {
-  readonly head: SnapshotHead
+/** The contents of a verified snapshot. */
+export interface SnapshotContents {
+  readonly head: SnapshotHeader
   readonly store: StateMachine
-  /** Of the file, in hex. */
+  /** The SHA-256 of the file, in hex. */
   readonly fileDigest: string
   readonly bytes: number
 }
 
-/** A key or a directory of it. */
+/** A key or a directory in a snapshot. */
 export type SavedNode = Node
 
-/** What there is to count. */
-export interface Summary {
+/** The counts and the digest of a snapshot's state. */
+export interface SnapshotSummary {
   readonly keys: number
   readonly directories: number
-  /** Keys and directories that fall due. */
+  /** Keys and directories that have a TTL. */
   readonly withTtl: number
   readonly users: number
   readonly roles: number
-  /** Whether users are asked who they are. */
+  /** Whether authentication is enabled. */
   readonly auth: boolean
-  /** Of all keys with their indexes and times, of users and of roles: equal for equal trees, whichever cluster they are in. */
+  /** Covers all keys with their indexes and times, and all users and roles. Equal trees have equal digests, whichever cluster they are in. */
   readonly digest: string
 }
 
-/** Takes rows and keeps none: the state that is built from them is all that is wanted. */
-const NOWHERE: RowSink = { add: async () => {} }
+/** Discards the rows, for callers that only need the in-memory state. */
+const DISCARD_ROWS: RowSink = { add: async () => {} }
 
 /**
  * Reads a snapshot to its end.
  *
  * @param file A file, a pipe, or `-` for standard input.
- * @param disk Where its rows go; nowhere when missing.
- * @throws BackupError when it is damaged, cut short, or none; what the file system throws; StoreError when `disk` fails.
+ * @param disk Receives the rows. By default they are discarded.
+ * @throws BackupError if the input is damaged, truncated or not a snapshot; file system errors; StoreError if `disk` fails.
  */
-export async function readContents(file: string, disk: RowSink = NOWHERE): Promise<Contents> {
+export async function readContents(file: string, disk: RowSink = DISCARD_ROWS): Promise<SnapshotContents> {
   if (file === STANDARD_STREAM || file === '/dev/stdin') {
     if (process.stdin.isTTY)
       throw new RangeError('standard input is a terminal: pipe a snapshot into it, or name a file')
-    return reading(process.stdin, (bytes) => rebuildContents('standard input', bytes, disk))
+    return withStream(process.stdin, (bytes) => rebuildContents('standard input', bytes, disk))
   }
-  // A few kilobytes can unpack to gigabytes, so a file that can be read twice has to prove its digest first.
+  // A few kilobytes can decompress to gigabytes, so verify the digest first if the file can be read twice.
   if ((await stat(file)).isFile()) {
-    await reading(createReadStream(file), async (bytes) => (await readSnapshot(file, bytes)).verify())
+    await withStream(createReadStream(file), async (bytes) => (await readSnapshot(file, bytes)).verify())
   }
-  return reading(createReadStream(file), (bytes) => rebuildContents(file, bytes, disk))
+  return withStream(createReadStream(file), (bytes) => rebuildContents(file, bytes, disk))
 }
 
-/** The head of a file. Says nothing about the rest. @throws as `readContents`. */
-export function readHead(file: string): Promise<SnapshotHead> {
-  return reading(createReadStream(file), async (bytes) => (await readSnapshot(file, bytes)).head)
+/** Reads only the header of a file, without verifying the rest. @throws the same errors as `readContents`. */
+export function readSnapshotHeader(file: string): Promise<SnapshotHeader> {
+  return withStream(createReadStream(file), async (bytes) => (await readSnapshot(file, bytes)).head)
 }
 
 /** Closes the stream, however far `use` has read it. */
-async function reading<T>(stream: Readable, use: (bytes: AsyncIterable<Buffer>) => Promise<T>): Promise<T> {
+async function withStream<T>(stream: Readable, use: (bytes: AsyncIterable<Buffer>) => Promise<T>): Promise<T> {
   try {
     return await use(stream)
   } finally {
@@ -86,19 +86,19 @@ async function reading<T>(stream: Readable, use: (bytes: AsyncIterable<Buffer>) 
   }
 }
 
-/** As `readContents`, of bytes that come once. @param name for errors. @throws also what `bytes` throws. */
+/** Like `readContents`, for a stream that can be read only once. @param name Used in error messages. @throws also any error from `bytes`. */
 export async function rebuildContents(
   name: string,
   bytes: AsyncIterable<Buffer>,
-  disk: RowSink = NOWHERE,
-): Promise<Contents> {
+  disk: RowSink = DISCARD_ROWS,
+): Promise<SnapshotContents> {
   const snapshot = await readSnapshot(name, bytes)
-  let unread: unknown
+  let readError: unknown
   async function* chunks(): AsyncGenerator<Buffer, void, void> {
     try {
       yield* snapshot.chunks()
     } catch (error) {
-      unread = error
+      readError = error
       throw error
     }
   }
@@ -107,25 +107,25 @@ export async function rebuildContents(
     return { head: snapshot.head, store, fileDigest: snapshot.digest, bytes: snapshot.bytes }
   } catch (error) {
     if (!(error instanceof StoreError) || error.code !== 'MUSTER_SNAPSHOT_BROKEN') throw error
-    if (unread !== undefined) throw unread
+    if (readError !== undefined) throw readError
     throw new BackupError('MUSTER_BACKUP_DAMAGED', `${name} is no whole snapshot: ${error.message}`, error)
   }
 }
 
 /** The oldest release that is known to run a cluster from this snapshot. */
-export function releaseNeeded({ store, head }: Contents): string {
+export function releaseNeeded({ store, head }: SnapshotContents): string {
   return firstReleaseOf(store.level) ?? head.version
 }
 
 /** Counts and digests a state. */
-export function summarize({ tree, auth }: StateMachine): Summary {
+export function summarize({ tree, auth }: StateMachine): SnapshotSummary {
   const hash = createHash('sha256')
   let keys = 0
   let directories = 0
   let withTtl = 0
   for (const node of nodesOf(tree.find(ROOT))) {
     // Written after each snapshot: it would make two of an unchanged tree differ.
-    if (node.key === NOTE_KEY) continue
+    if (node.key === LAST_SNAPSHOT_KEY) continue
     hash.update(describe(node))
     if (node.dir) directories += 1
     else keys += 1
@@ -138,7 +138,7 @@ export function summarize({ tree, auth }: StateMachine): Summary {
   }
 }
 
-/** All that is below a directory, each directory before what is in it, by names. */
+/** Yields all descendants of a directory in pre-order, sorted by name. */
 export function* nodesOf(directory: Node | undefined): Generator<Node, void, void> {
   for (const node of childrenOf(directory)) {
     yield node
@@ -146,7 +146,7 @@ export function* nodesOf(directory: Node | undefined): Generator<Node, void, voi
   }
 }
 
-/** What is in a directory, by names. */
+/** The children of a directory, sorted by name. */
 export function childrenOf(directory: Node | undefined): readonly Node[] {
   return [...(directory?.children?.values() ?? [])].sort((a, b) => compareUtf8(a.key, b.key))
 }

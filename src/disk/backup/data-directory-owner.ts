@@ -1,15 +1,15 @@
-/** Which cluster a member's data directory belongs to. It can be read while the member runs. */
+/** Finds out which cluster a member's data directory belongs to. This also works while the member runs. */
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
-import { readNote } from '../identity-file.ts'
+import { readIdentityFile } from '../identity-file.ts'
 
 export interface DataDirectoryOwner extends ClusterIdentity {
-  /** Of the member whose directory it is. */
+  /** The client URLs of the member that owns the directory. */
   readonly clientUrls: readonly string[]
 }
 
-/** Undefined: no member has run there, or its note cannot be read. */
+/** Returns undefined if no member has run there, or `cluster.json` cannot be read. */
 export async function ownerOf(dataDir: string): Promise<DataDirectoryOwner | undefined> {
-  const note = await readNote(dataDir)
+  const note = await readIdentityFile(dataDir)
   if (note === undefined || note === 'unreadable') return undefined
   const { clusterId, founding, members, memberId } = note
   return { clusterId, founding, clientUrls: members.find(({ id }) => id === memberId)?.clientURLs ?? [] }

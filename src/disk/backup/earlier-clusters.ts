@@ -1,11 +1,9 @@
 /**
- * Where in a row of snapshots one cluster ends and another begins.
- *
- * Owns: that judgement, from heads alone. Leaves to others: the files (`folder.ts`).
+ * Finds the points in a series of snapshots where one cluster ends and another begins, from the headers alone.
  */
 import { discontinuity, type StateOrigin } from '../../platform/lineage.ts'
 
-export interface NamedHead {
+export interface NamedHeader {
   readonly name: string
   readonly head: StateOrigin
 }
@@ -13,27 +11,30 @@ export interface NamedHead {
 /** The last snapshot of a cluster that later ones do not continue. */
 export interface EarlierCluster {
   readonly name: string
-  /** How that shows, for the operator. */
+  /** The evidence, in words for the operator. */
   readonly why: string
 }
 
 /** @param snapshots from the oldest to the newest. */
-export function earlierClusters(snapshots: readonly NamedHead[]): readonly EarlierCluster[] {
-  const formers: EarlierCluster[] = []
-  let last: NamedHead | undefined
-  /** The last one of this cluster that names its founding. The oldest snapshots name none. */
-  let founded: NamedHead | undefined
+export function earlierClusters(snapshots: readonly NamedHeader[]): readonly EarlierCluster[] {
+  const earlier: EarlierCluster[] = []
+  let last: NamedHeader | undefined
+  /** The last snapshot of this cluster that records its incarnation. The oldest snapshots record none. */
+  let lastWithIncarnation: NamedHeader | undefined
   for (const next of snapshots) {
-    const why = last && (discontinuity(last.head, next.head) ?? (founded && discontinuity(founded.head, next.head)))
+    const why =
+      last &&
+      (discontinuity(last.head, next.head) ??
+        (lastWithIncarnation && discontinuity(lastWithIncarnation.head, next.head)))
     if (last !== undefined && why !== undefined) {
-      // Those without a founding in between may be of either cluster.
-      const isInDoubt = founded !== last && discontinuity(last.head, next.head) === undefined
-      if (founded !== undefined && isInDoubt) formers.push({ name: founded.name, why })
-      formers.push({ name: last.name, why })
-      founded = undefined
+      // Snapshots in between that record no incarnation may belong to either cluster.
+      const isInDoubt = lastWithIncarnation !== last && discontinuity(last.head, next.head) === undefined
+      if (lastWithIncarnation !== undefined && isInDoubt) earlier.push({ name: lastWithIncarnation.name, why })
+      earlier.push({ name: last.name, why })
+      lastWithIncarnation = undefined
     }
     last = next
-    if (next.head.founding !== undefined) founded = next
+    if (next.head.founding !== undefined) lastWithIncarnation = next
   }
-  return formers
+  return earlier
 }

@@ -1,5 +1,5 @@
 /**
- * What can be wrong with a backup, or with the place where it is to be restored.
+ * The errors for an invalid backup or an unusable restore target.
  */
 import { CodedError } from '../../platform/coded-error.ts'
 

@@ -1,20 +1,20 @@
 /**
- * A folder of snapshots, named after the time at which each was begun.
+ * Manages a folder of snapshots that are named after their start times: naming, finding the newest, and pruning.
  *
- * Owns: their names, which is the newest, which have to go, and which never may. What has another name is nobody's business here.
+ * Files with other names are ignored.
  */
 
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DRAFT_SUFFIX } from '../../platform/replace-file.ts'
-import { readHead } from './contents.ts'
-import { earlierClusters, type NamedHead } from './earlier-clusters.ts'
+import { readSnapshotHeader } from './contents.ts'
+import { earlierClusters, type NamedHeader } from './earlier-clusters.ts'
 import { type FormerCopy, keepAsFormer } from './former-copy.ts'
 
 const NAME = /^muster-(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d)Z\.snap$/
-const FORMER = '.former.snap'
-/** What a save that was killed left is taken away when nobody has written to it for so long. Milliseconds. */
-const LEFT_MS = 3_600_000
+const FORMER_SUFFIX = '.former.snap'
+/** The partial file of a killed save is deleted when it has not been written to for this long. */
+const ABANDONED_MS = 3_600_000
 
 /** `muster-2026-11-21T17-25-00Z.snap`: no colons, which some systems do not allow in names. */
 export function snapshotName(wallMs: number): string {
@@ -30,25 +30,27 @@ async function snapshotsIn(folder: string): Promise<readonly string[]> {
     .reverse()
 }
 
-/** When the newest was begun, milliseconds since 1970; 0: there is none. */
+/** The start time of the newest snapshot, in milliseconds since 1970, or 0 if there is none. */
 export async function newestMs(folder: string): Promise<number> {
   const [, day, hours, minutes, seconds] = NAME.exec((await snapshotsIn(folder))[0] ?? '') ?? []
   return day === undefined ? 0 : Date.parse(`${day}T${hours}:${minutes}:${seconds}Z`)
 }
 
 /**
- * Gives the last snapshot of each former cluster a name that `prune` leaves alone; call it before that.
+ * Renames the last snapshot of each former cluster so that `prune` keeps it. Call this before `prune`.
  *
- * The name has to remember it: once the first snapshots of the new cluster are removed, its index may have passed the old one.
+ * The name has to record that fact: once the new cluster's first snapshots are pruned, its index may have passed that of the old cluster.
  */
 export async function keepEarlierClusters(folder: string): Promise<readonly FormerCopy[]> {
   const names = (await readdir(folder)).sort()
-  // What is older than a former one was judged with it, and would now seem to be the last of its cluster.
-  const judged = names.findLastIndex((name) => name.endsWith(FORMER) && NAME.test(name.replace(FORMER, '.snap')))
-  const snapshots: NamedHead[] = []
-  for (const name of names.slice(judged + 1).filter((name) => NAME.test(name))) {
-    // One that cannot be read is passed over, so its neighbours are compared with each other.
-    const head = await readHead(join(folder, name)).catch(() => undefined)
+  // Snapshots older than a `.former` file were already compared with it, and would now wrongly appear to be the last of their cluster.
+  const lastFormerAt = names.findLastIndex(
+    (name) => name.endsWith(FORMER_SUFFIX) && NAME.test(name.replace(FORMER_SUFFIX, '.snap')),
+  )
+  const snapshots: NamedHeader[] = []
+  for (const name of names.slice(lastFormerAt + 1).filter((name) => NAME.test(name))) {
+    // An unreadable snapshot is skipped, so its neighbours are compared with each other.
+    const head = await readSnapshotHeader(join(folder, name)).catch(() => undefined)
     if (head !== undefined) snapshots.push({ name, head })
   }
   const kept: FormerCopy[] = []
@@ -56,17 +58,17 @@ export async function keepEarlierClusters(folder: string): Promise<readonly Form
   return kept
 }
 
-/** Removes all but the `keep` newest, and what killed saves left. Returns the names that went. */
+/** Deletes all but the `keep` newest snapshots, and the partial files of killed saves. Returns the names of the deleted snapshots. */
 export async function prune(folder: string, keep: number, wallMs: number): Promise<readonly string[]> {
   const old = (await snapshotsIn(folder)).slice(keep)
-  const parts = (await readdir(folder)).filter((name) => {
+  const partialFiles = (await readdir(folder)).filter((name) => {
     return name.endsWith(DRAFT_SUFFIX) && NAME.test(name.slice(0, -DRAFT_SUFFIX.length))
   })
-  const left: string[] = []
-  for (const name of parts) {
+  const abandoned: string[] = []
+  for (const name of partialFiles) {
     const { mtimeMs } = await stat(join(folder, name))
-    if (wallMs - mtimeMs > LEFT_MS) left.push(name)
+    if (wallMs - mtimeMs > ABANDONED_MS) abandoned.push(name)
   }
-  for (const name of [...old, ...left]) await rm(join(folder, name), { force: true })
+  for (const name of [...old, ...abandoned]) await rm(join(folder, name), { force: true })
   return old
 }

@@ -1,7 +1,7 @@
 /**
- * A file that may be the only copy of its data is never replaced or pruned. It is renamed to `NAME.former.EXTENSION`.
+ * Protects a file that may be the only copy of its data. Instead of being replaced or pruned, it is renamed to `NAME.former.EXTENSION`.
  *
- * Owns: that name, and the rename. Leaves to others: whether a new copy continues an old one (`platform/lineage.ts`).
+ * `platform/lineage.ts` decides whether a new copy continues an old one.
  */
 import { lstat, rename } from 'node:fs/promises'
 import { dirname, format, parse } from 'node:path'
@@ -16,9 +16,9 @@ export interface FormerCopy {
 }
 
 /**
- * Commits the draft of a copy, and keeps the file in its place unless the draft continues it.
+ * Commits the draft of a copy. The existing file is kept under another name unless the draft continues it.
  *
- * @param whyKeep Judges that file. Undefined: it may be replaced. It is not called for a missing or empty file.
+ * @param whyKeep Returns the reason to keep the existing file, or undefined if it may be replaced. Not called for a missing or empty file.
  */
 export async function commitCopy(
   draft: DraftFile,
@@ -34,7 +34,7 @@ export async function commitCopy(
   return former
 }
 
-/** @throws RangeError if the file cannot be renamed, as when it is mounted by itself. */
+/** @throws RangeError if the file cannot be renamed, for example because it is a mount point. */
 export async function keepAsFormer(file: string, why: string): Promise<FormerCopy> {
   const { dir, name, ext } = parse(file)
   let path = format({ dir, name: `${name}.former`, ext })

@@ -1,28 +1,28 @@
 /**
- * What a cluster knows of its last snapshot: a hidden key, written once the file is complete and in its place.
+ * The hidden key that records a cluster's last snapshot. It is written once the snapshot file is complete and has its final name.
  *
- * Owns: where it stands and what it says. So every member can tell, also after a restart, and whichever member was asked. It names the
- * cluster: in one that was restored or copied nobody has saved anything yet.
+ * So every member can report the time, even after a restart and whichever member served the snapshot. The record includes the cluster id,
+ * because a restored or copied cluster has no snapshot of its own yet.
  */
 
-/** Hidden, so that no listing shows it and no watcher of a directory hears of it. */
-export const NOTE_KEY = '/_muster_snapshot'
+/** Hidden, so that it appears in no listing and triggers no directory watch. */
+export const LAST_SNAPSHOT_KEY = '/_muster_snapshot'
 
-export interface SnapshotNote {
+export interface LastSnapshotRecord {
   readonly clusterId: string
   /** ISO 8601. */
   readonly takenAt: string
   readonly index: number
 }
 
-/** When the last snapshot of this cluster was taken, milliseconds since 1970. 0: never, as far as is known. */
+/** When this cluster's last snapshot was taken, in milliseconds since 1970, or 0 if none is recorded. */
 export function lastSnapshotMs(text: string | undefined, clusterId: string): number {
   if (text === undefined) return 0
   try {
-    const note = JSON.parse(text) as Partial<SnapshotNote> | null
-    return note?.clusterId === clusterId ? Date.parse(String(note.takenAt)) || 0 : 0
+    const record = JSON.parse(text) as Partial<LastSnapshotRecord> | null
+    return record?.clusterId === clusterId ? Date.parse(String(record.takenAt)) || 0 : 0
   } catch {
-    // Anybody who may write there can write anything.
+    // Any client with write access to the key can store an arbitrary value.
     return 0
   }
 }

@@ -1,34 +1,34 @@
 /**
- * A snapshot on its way into a pipe, a device or standard output: places where no file can be renamed into place.
+ * Writes a snapshot to a pipe, a device or standard output, where no file can be renamed into place.
  *
- * Owns: that the reader gets the last bytes only after all were checked as a restore checks them. So
- * what a failed save leaves downstream never passes for a snapshot. Leaves to others: which places these are (`streams.ts`), files (`save.ts`).
+ * The last chunk is withheld until the whole snapshot has been verified as a restore would verify it. So the output of a failed save is
+ * never a valid snapshot. `streams.ts` recognizes such targets, and `save.ts` handles regular files.
  */
 
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import process from 'node:process'
 import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
-import { type Contents, rebuildContents } from './contents.ts'
+import { rebuildContents, type SnapshotContents } from './contents.ts'
 import { isStandardOutput } from './streams.ts'
 
 const STDOUT_FD = 1
 
-/** Where the bytes go. */
-export interface Outlet {
-  write(piece: Buffer): Promise<void>
+/** The destination of the bytes. */
+export interface StreamOutput {
+  write(chunk: Buffer): Promise<void>
   /** Syncs what was written, where that is possible. */
   finish(): Promise<void>
   close(): Promise<void>
 }
 
-/** Opens a place of which `isStream` holds. For a named pipe that waits until it has a reader. */
-export async function openOutlet(place: string): Promise<Outlet> {
-  if (isStandardOutput(place)) return standardOutput()
+/** Opens a target for which `isStream` is true. Opening a named pipe waits for a reader. */
+export async function openStreamOutput(target: string): Promise<StreamOutput> {
+  if (isStandardOutput(target)) return standardOutput()
   refusePlugNPlay()
-  const out = await open(place, 'w', 0o600)
+  const out = await open(target, 'w', 0o600)
   return {
-    write: (piece) => out.writeFile(piece),
+    write: (chunk) => out.writeFile(chunk),
     finish: async () => {
       const found = await out.stat()
       if (found.isFile() || found.isBlockDevice()) await out.sync()
@@ -37,15 +37,15 @@ export async function openOutlet(place: string): Promise<Outlet> {
   }
 }
 
-function standardOutput(): Outlet {
+function standardOutput(): StreamOutput {
   const found = fstatSync(STDOUT_FD)
   const isPiped = found.isFIFO() || found.isSocket()
   return {
-    write: async (piece) => {
-      // To a file, process.stdout overlooks a write that a full disk cut short.
-      if (!isPiped) return writeFileSync(STDOUT_FD, piece)
-      await new Promise<void>((done, failed) =>
-        process.stdout.write(piece, (error) => (error ? failed(error) : done())),
+    write: async (chunk) => {
+      // When redirected to a file, process.stdout does not report a short write caused by a full disk.
+      if (!isPiped) return writeFileSync(STDOUT_FD, chunk)
+      await new Promise<void>((resolve, reject) =>
+        process.stdout.write(chunk, (error) => (error ? reject(error) : resolve())),
       )
     },
     finish: async () => {
@@ -55,27 +55,27 @@ function standardOutput(): Outlet {
   }
 }
 
-export interface Delivery {
-  readonly outlet: Outlet
+export interface PipeSnapshotOptions {
+  readonly output: StreamOutput
   readonly bytes: AsyncIterable<Buffer>
-  /** Told how many bytes came. */
+  /** Called with the size of each received chunk. */
   readonly onBytes: (more: number) => void
 }
 
-/** Passes the bytes on, as fast as the outlet takes them. @throws BackupError; what `bytes` throws; what the outlet throws. */
-export async function deliver({ outlet, bytes, onBytes }: Delivery): Promise<Contents> {
+/** Forwards the bytes as fast as the output accepts them. @throws BackupError, or any error from `bytes` or the output. */
+export async function pipeSnapshot({ output, bytes, onBytes }: PipeSnapshotOptions): Promise<SnapshotContents> {
   let held: Buffer | undefined
-  async function* passed(): AsyncGenerator<Buffer, void, void> {
-    for await (const piece of bytes) {
-      if (piece.length === 0) continue
-      if (held !== undefined) await outlet.write(held)
-      held = piece
-      onBytes(piece.length)
-      yield piece
+  async function* forwarded(): AsyncGenerator<Buffer, void, void> {
+    for await (const chunk of bytes) {
+      if (chunk.length === 0) continue
+      if (held !== undefined) await output.write(held)
+      held = chunk
+      onBytes(chunk.length)
+      yield chunk
     }
   }
-  const contents = await rebuildContents('what the member sent', passed())
-  if (held !== undefined) await outlet.write(held)
-  await outlet.finish()
+  const contents = await rebuildContents('what the member sent', forwarded())
+  if (held !== undefined) await output.write(held)
+  await output.finish()
   return contents
 }

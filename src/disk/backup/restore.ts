@@ -1,9 +1,9 @@
 /**
- * A new cluster from a snapshot: the data directory of one of its members.
+ * Creates the data directory of one member of a new cluster from a snapshot, atomically.
  *
- * Owns: what is kept (keys, hidden ones too, indexes, times to live, users, roles) and what is not (the old members, the old ids, the past
- * of watches), and that a data directory is there whole or not at all. Every member makes its own from the same file and the same
- * options, and all come out equal, so that they can found one cluster when they start (`replica/admission/`).
+ * Keys (hidden ones too), indexes, TTLs, users and roles are kept. The old members, the old ids and the event history are not. Every member
+ * restores the same file with the same options and gets the same state, so they bootstrap one cluster when they start
+ * (`replica/admission/`).
  */
 
 import { existsSync } from 'node:fs'
@@ -22,21 +22,21 @@ import { UNCONDITIONAL } from '../../store/commands/fence.ts'
 import { StoreError } from '../../store/errors.ts'
 import { STORE_FOLDER } from '../data-directory.ts'
 import { Database } from '../database.ts'
-import { NOTE_FILE, readNote } from '../identity-file.ts'
+import { IDENTITY_FILE, readIdentityFile } from '../identity-file.ts'
 import { isUnused, setUnusedAside } from '../unused-data.ts'
-import { type Contents, readContents } from './contents.ts'
+import { readContents, type SnapshotContents } from './contents.ts'
 import { BackupError } from './errors.ts'
 
-/** Where the database is made. A member refuses a directory that holds this and no data, so one that was cut short is never started. */
-const UNFINISHED = 'restoring'
-/** Where a member looks for it. */
-const FINISHED = 'db'
-/** What a fresh volume or a desktop may leave in an empty directory. */
-const HARMLESS = /^(lost\+found|\..*)$/
+/** The database is built here. A member refuses a directory with this folder and no data, so an interrupted restore is never started. */
+const STAGING_FOLDER = 'restoring'
+/** The final location of the database. */
+const DB_FOLDER = 'db'
+/** Files that a fresh volume or a desktop environment may leave in an otherwise empty directory. */
+const IGNORED_FILE = /^(lost\+found|\..*)$/
 
 /**
- * How far the index goes on by default. Clients may have seen more than the snapshot knows: indexes are never given twice as long as fewer
- * changes than these were made since. It leaves room for twenty restores in programs that keep an index in 32 bits.
+ * How far the store index is advanced by default. Clients may have seen later indexes than the snapshot has. No index is reused as long as
+ * fewer changes than this were made after the snapshot. The value allows twenty restores for programs that keep an index in 32 bits.
  */
 export const INDEX_AHEAD = 100_000_000
 
@@ -45,64 +45,69 @@ export interface RestoreOptions {
   readonly dataDir: string
   /** All members of the new cluster. */
   readonly members: readonly InitialMember[]
-  /** Which of them this data directory is for. */
+  /** The name of the member that this data directory is for. */
   readonly name: string
   readonly token: string
-  /** How far the index goes on; 0: not at all, and the past of watches is kept. */
+  /** How far the store index is advanced. With 0 it is unchanged, and the event history is kept. */
   readonly indexAhead: number
-  /** The member's folder from `muster init`. With it, a lone member that holds nothing gives way. */
+  /** The member's folder from `muster init`. If it is given, the data of an empty single-member cluster are replaced. */
   readonly folder?: string | undefined
   /** Changes to users, roles and tokens. They must come out the same for every member. */
-  readonly secure?: ((contents: Contents) => readonly AuthPut[]) | undefined
+  readonly secure?: ((contents: SnapshotContents) => readonly AuthPut[]) | undefined
 }
 
-export interface Restored {
-  readonly contents: Contents
+export interface RestoreResult {
+  readonly contents: SnapshotContents
   readonly clusterId: string
   readonly memberId: string
 }
 
 /**
- * Makes the data directory.
+ * Creates the data directory.
  *
- * @throws BackupError when the file is damaged or the directory holds anything: then nothing was changed. StoreError when the disk fails.
+ * @throws BackupError if the file is damaged or the directory is not empty, in which case nothing was changed. StoreError if the disk
+ * fails.
  */
-export async function restore(options: RestoreOptions): Promise<Restored> {
+export async function restore(options: RestoreOptions): Promise<RestoreResult> {
   const { dataDir, folder } = options
-  const isMade = (await mkdir(dataDir, { recursive: true, mode: 0o700 })) !== undefined
-  const givesWay = folder !== undefined && (await holdsNothing(dataDir))
-  await checkEmpty(dataDir, givesWay ? [FINISHED, NOTE_FILE] : [])
-  const unfinished = join(dataDir, UNFINISHED)
-  if (existsSync(unfinished)) await clearLeftovers(unfinished)
+  const wasCreated = (await mkdir(dataDir, { recursive: true, mode: 0o700 })) !== undefined
+  const canReplace = folder !== undefined && (await isUnusedDatabase(dataDir))
+  await checkEmpty(dataDir, canReplace ? [DB_FOLDER, IDENTITY_FILE] : [])
+  const staging = join(dataDir, STAGING_FOLDER)
+  if (existsSync(staging)) await clearLeftovers(staging)
   try {
-    const restored = await restoreInto(unfinished, options)
-    if (process.getuid?.() === 0) await handOver(isMade ? dataDir : unfinished, isMade ? (folder ?? dataDir) : dataDir)
+    const restored = await restoreInto(staging, options)
+    if (process.getuid?.() === 0)
+      await chownTree(wasCreated ? dataDir : staging, wasCreated ? (folder ?? dataDir) : dataDir)
     // A supervisor may have started the member meanwhile.
-    if (givesWay && (await holdsNothing(dataDir))) await setUnusedAside(dataDir)
-    // Fails where another one was faster: a folder is never put over one that holds anything.
-    await rename(join(unfinished, FINISHED), join(dataDir, FINISHED))
+    if (canReplace && (await isUnusedDatabase(dataDir))) await setUnusedAside(dataDir)
+    // Fails if a concurrent restore finished first, because a rename never replaces a non-empty folder.
+    await rename(join(staging, DB_FOLDER), join(dataDir, DB_FOLDER))
     await syncFolder(dataDir)
     return restored
   } finally {
-    await rm(unfinished, { recursive: true, force: true })
+    await rm(staging, { recursive: true, force: true })
   }
 }
 
-/** Root restores for the user that the member runs as: the owner of `model`. */
-async function handOver(tree: string, model: string): Promise<void> {
-  const { uid, gid } = await stat(model)
-  const give = async (path: string): Promise<void> => {
+/** After a restore as root, gives the files to the user that the member runs as, who is the owner of `ownerPath`. */
+async function chownTree(tree: string, ownerPath: string): Promise<void> {
+  const { uid, gid } = await stat(ownerPath)
+  const chown = async (path: string): Promise<void> => {
     const found = await lstat(path)
-    // Not through a symlink: the member's user could have left one.
-    if (found.isDirectory()) for (const name of await readdir(path)) await give(join(path, name))
+    // Do not follow symlinks, which the member's user could have planted.
+    if (found.isDirectory()) for (const name of await readdir(path)) await chown(join(path, name))
     if (found.uid === 0 && uid !== 0) await lchown(path, uid, gid)
   }
-  await give(tree)
+  await chown(tree)
 }
 
-/** A database without keys: of a lone member, or of one that found no cluster to join. @throws StoreError if its member runs. */
-async function holdsNothing(dataDir: string): Promise<boolean> {
-  const note = await readNote(dataDir)
+/**
+ * Whether the database has no keys and belongs to a single member, or to a member that found no cluster to join. @throws StoreError if that
+ * member is running.
+ */
+async function isUnusedDatabase(dataDir: string): Promise<boolean> {
+  const note = await readIdentityFile(dataDir)
   if (!existsSync(join(dataDir, STORE_FOLDER)) || note === 'unreadable' || (note?.members.length ?? 0) > 1) return false
   try {
     const disk = await Database.open(dataDir)
@@ -113,29 +118,29 @@ async function holdsNothing(dataDir: string): Promise<boolean> {
     throw error
   } finally {
     // LevelDB writes files when it is opened.
-    if (process.getuid?.() === 0) await handOver(join(dataDir, FINISHED), join(dataDir, FINISHED))
+    if (process.getuid?.() === 0) await chownTree(join(dataDir, DB_FOLDER), join(dataDir, DB_FOLDER))
   }
 }
 
 async function checkEmpty(dataDir: string, except: readonly string[]): Promise<void> {
   const found = (await readdir(dataDir)).filter(
-    (name) => !HARMLESS.test(name) && ![UNFINISHED, ...except].includes(name),
+    (name) => !IGNORED_FILE.test(name) && ![STAGING_FOLDER, ...except].includes(name),
   )
   if (found.length === 0) return
   const sentence = `${dataDir} holds data already (${found.slice(0, 3).join(', ')}), and nothing is restored over data: name another directory, or move that one away`
   throw new BackupError('MUSTER_RESTORE_OVER_DATA', sentence)
 }
 
-/** Removes what a restore left that was killed. @throws StoreError MUSTER_DATA_DIR_LOCKED when one is still at work. */
-async function clearLeftovers(unfinished: string): Promise<void> {
-  const left = await Database.open(unfinished).catch((error: unknown) => {
+/** Removes the files of a killed restore. @throws StoreError MUSTER_DATA_DIR_LOCKED if a restore is still running. */
+async function clearLeftovers(staging: string): Promise<void> {
+  const left = await Database.open(staging).catch((error: unknown) => {
     if (error instanceof Error && 'code' in error && error.code === 'MUSTER_DATA_DIR_LOCKED') throw error
   })
   await left?.close()
-  await rm(unfinished, { recursive: true, force: true })
+  await rm(staging, { recursive: true, force: true })
 }
 
-async function restoreInto(directory: string, options: RestoreOptions): Promise<Restored> {
+async function restoreInto(directory: string, options: RestoreOptions): Promise<RestoreResult> {
   const disk = await Database.open(directory)
   try {
     await disk.load()
@@ -154,17 +159,22 @@ async function restoreInto(directory: string, options: RestoreOptions): Promise<
 }
 
 /**
- * Makes the state that of the new cluster, by commands as its log might hold them.
+ * Converts the state to that of the new cluster, by applying commands as if they were in its log.
  *
- * The ids come from the file too: they differ from those of the cluster that was saved, whose members might still be about.
+ * The ids also depend on the file's digest, so they differ from those of the saved cluster, whose members might still be running.
  */
 export function restoredState(
-  { store, head, fileDigest }: Pick<Contents, 'store' | 'fileDigest'> & { readonly head: { readonly clockMs: number } },
+  {
+    store,
+    head,
+    fileDigest,
+  }: Pick<SnapshotContents, 'store' | 'fileDigest'> & { readonly head: { readonly clockMs: number } },
   options: Omit<RestoreOptions, 'file' | 'dataDir'>,
   puts: readonly AuthPut[] = [],
 ): StoredRaftState {
   const { name, token, indexAhead } = options
-  // Members that count differently or have other logins would diverge, so they get different clusters. The usual ids stay those of earlier releases.
+  // Members with a different index offset or different logins would diverge, so they get different cluster ids. With the defaults, the ids
+  // match those of earlier releases.
   const origin = `${token} ${fileDigest}${indexAhead === INDEX_AHEAD ? '' : ` ${indexAhead}`}${puts.map(({ value }) => value)}`
   const members = options.members
     .map((member) => ({ ...member, id: initialMemberId(member.peerUrls, origin) }))
@@ -172,7 +182,7 @@ export function restoredState(
   const self = members.find((member) => member.name === name)
   if (self === undefined) throw new TypeError(`cannot restore as "${name}": it is not among the initial members`)
 
-  // What was left of a time to live when the snapshot was taken is left now.
+  // Each key keeps the TTL that it had left when the snapshot was taken.
   const stampMs = Math.max(store.clockMs, head.clockMs)
   const apply = (command: Command): void => {
     store.apply({ index: store.appliedIndex + 1, term: store.appliedTerm, stampMs }, command)

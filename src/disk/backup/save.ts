@@ -1,40 +1,45 @@
 /**
- * A snapshot on its way into a file.
+ * Saves a snapshot stream to a file.
  *
- * Owns: that the file has its name only once it is complete, on the disk, and was read back as a restore reads it. Leaves to others: where the
- * bytes come from, names in a folder (`folder.ts`).
+ * The file gets its final name only once it is complete, synced, and has been read back as a restore would read it.
  */
 
 import { discontinuity } from '../../platform/lineage.ts'
 import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import { DraftFile } from '../../platform/replace-file.ts'
-import { type Contents, readContents, readHead } from './contents.ts'
+import { readContents, readSnapshotHeader, type SnapshotContents } from './contents.ts'
 import { commitCopy, type FormerCopy } from './former-copy.ts'
 
-export interface Saving {
+export interface SaveSnapshotOptions {
   readonly file: string
   readonly bytes: AsyncIterable<Buffer>
   readonly signal: AbortSignal
-  /** Told how many bytes came; 0 more: all are here, and are being checked. */
+  /** Called with the size of each received chunk, and with 0 when all bytes have arrived and verification starts. */
   readonly onBytes: (more: number) => void
-  /** Called if the file that was there is kept under another name. */
+  /** Called if the existing file is kept under another name. */
   readonly onFormer?: (former: FormerCopy) => void
 }
 
-/** @throws BackupError; what `bytes` throws; what the file system throws; the signal's reason. Nothing is left behind then. */
-export async function saveTo({ file, bytes, signal, onBytes, onFormer }: Saving): Promise<Contents> {
+/** @throws BackupError, an error from `bytes` or the file system, or the signal's reason. No file is left behind in that case. */
+export async function saveTo({
+  file,
+  bytes,
+  signal,
+  onBytes,
+  onFormer,
+}: SaveSnapshotOptions): Promise<SnapshotContents> {
   refusePlugNPlay()
   await using draft = await DraftFile.open(file)
-  for await (const piece of bytes) {
+  for await (const chunk of bytes) {
     signal.throwIfAborted()
-    await draft.file.writeFile(piece)
-    onBytes(piece.length)
+    await draft.file.writeFile(chunk)
+    onBytes(chunk.length)
   }
   onBytes(0)
   const contents = await readContents(draft.path)
   signal.throwIfAborted()
   const former = await commitCopy(draft, async (path) => {
-    const head = await readHead(path).catch(() => undefined)
+    const head = await readSnapshotHeader(path).catch(() => undefined)
     return head === undefined ? `${file} was no snapshot that this release reads` : discontinuity(head, contents.head)
   })
   if (former !== undefined) onFormer?.(former)

@@ -1,9 +1,9 @@
 /**
- * The renewed deadlines of a checkpoint. They stand apart from the rows of their nodes, so that a renewal rewrites no value, and a thousand
- * of them cost LevelDB one row.
+ * Stores the renewed deadlines of a checkpoint in rows separate from their nodes. So a renewal rewrites no value, and a thousand renewals
+ * cost LevelDB one row.
  *
- * Owns: their form, which of them count, and when old ones go. A deadline counts if its index is later than that of the node's row. So one
- * that is out of date does no harm, and the checkpoint's proof finds one that is missing.
+ * A deadline applies only if its index is later than that of the node's row. So an outdated deadline is harmless, and the checkpoint's
+ * proof detects a missing one.
  *
  * A row is a list of: path (u32 and UTF-8), store index, deadline and expiration (f64 each). Rows are numbered from 0.
  */
@@ -12,11 +12,11 @@ import { Section } from '../../store/saving/rows.ts'
 import type { TtlNodes } from '../../store/tree/keyspace.ts'
 import { type Node, withRenewedTtl } from '../../store/tree/node.ts'
 
-/** A row ends once it has so many bytes, or so many nodes were looked at for it: about a millisecond of work. */
+/** A row ends when it reaches this size, or after `NODES_PER_ROW_MAX` nodes were examined for it: about a millisecond of work. */
 const ROW_BYTES = 64 * 1024
-const LOOKED_AT_MAX = 8 * 1024
+const NODES_PER_ROW_MAX = 8 * 1024
 
-/** What a checkpoint has. */
+/** The number of deadline rows in a checkpoint, and of deadlines in those rows. */
 export interface DeadlineCounts {
   readonly rows: number
   readonly deadlines: number
@@ -25,15 +25,15 @@ export interface DeadlineCounts {
 export const NO_DEADLINES: DeadlineCounts = { rows: 0, deadlines: 0 }
 
 export interface DeadlineBatch {
-  /** Its value is what the writer is building. */
+  /** Puts a row whose value is the writer's current content. */
   put(key: Buffer): void
   del(key: Buffer): void
   pause(): Promise<void>
 }
 
 /**
- * Adds rows for what was renewed. Once there are more deadlines than nodes with a TTL, all rows are written anew instead. So a checkpoint
- * holds at most two deadlines for each such node, and writes at most two for each renewal.
+ * Appends rows for the renewed nodes. Once there are more stored deadlines than nodes with a TTL, all rows are rewritten instead. So a
+ * checkpoint holds at most two deadlines for each such node, and writes at most two for each renewal.
  */
 export async function writeDeadlines(
   writer: ByteWriter,
@@ -41,12 +41,12 @@ export async function writeDeadlines(
   before: DeadlineCounts,
   batch: DeadlineBatch,
 ): Promise<DeadlineCounts> {
-  const isAnew = before.deadlines > nodes.length
-  const from = isAnew ? 0 : renewedFrom
-  let { rows, deadlines } = isAnew ? NO_DEADLINES : before
+  const isFullRewrite = before.deadlines > nodes.length
+  const from = isFullRewrite ? 0 : renewedFrom
+  let { rows, deadlines } = isFullRewrite ? NO_DEADLINES : before
   for (let at = 0; at < nodes.length; await batch.pause()) {
     writer.rewind()
-    for (const end = Math.min(nodes.length, at + LOOKED_AT_MAX); at < end && writer.length < ROW_BYTES; at += 1) {
+    for (const end = Math.min(nodes.length, at + NODES_PER_ROW_MAX); at < end && writer.length < ROW_BYTES; at += 1) {
       const { key, modifiedIndex, deadlineMs, expirationMs } = nodes[at] as Node
       if (modifiedIndex < from) continue
       writer.string(key)
@@ -61,7 +61,7 @@ export async function writeDeadlines(
   return { rows, deadlines }
 }
 
-/** The deadlines that were read, for the nodes whose rows follow. */
+/** Collects the deadline rows of a checkpoint, to apply them to the node rows that follow. */
 export class Deadlines {
   readonly #latest = new Map<string, readonly [index: number, deadlineMs: number, expirationMs: number]>()
 
@@ -69,7 +69,7 @@ export class Deadlines {
     return this.#latest.size === 0
   }
 
-  /** Takes a row that has passed its checksum. Rows may come in any order. */
+  /** Adds a row whose checksum has been verified. Rows may come in any order. */
   add(value: Buffer): void {
     for (const reader = new ByteReader(value); reader.remaining > 0; ) {
       const path = reader.string()
@@ -78,7 +78,7 @@ export class Deadlines {
     }
   }
 
-  /** @param node as its row has it. */
+  /** @param node The node as stored in its row. */
   applyTo(node: Node): Node {
     const deadline = node.deadlineMs === 0 ? undefined : this.#latest.get(node.key)
     return deadline !== undefined && deadline[0] > node.modifiedIndex ? withRenewedTtl(node, ...deadline) : node

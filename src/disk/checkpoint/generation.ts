@@ -1,8 +1,8 @@
 /**
- * One saved state: a LevelDB with a row for each node, and the blocks of past events that belong to it.
+ * One generation of the checkpoint: a LevelDB with a row for each node, and the history blocks that belong to it.
  *
- * Owns: building a checkpoint in slices and writing it as one batch. A start reads the files itself, so LevelDB is opened only for that.
- * Leaves to others: which generation counts, and that one call follows the other (`../storage.ts`).
+ * A checkpoint is built in slices and written as one batch. LevelDB is opened only for writing, because startup reads its files directly.
+ * `../storage.ts` chooses the current generation and serializes the calls.
  */
 
 import assert from 'node:assert'
@@ -12,47 +12,47 @@ import { ByteWriter } from '../../store/bytes.ts'
 import { eventKey } from '../../store/events/event-rows.ts'
 import { nodeKey, STATE_METADATA_KEY, type StateRow, writeNode } from '../../store/saving/rows.ts'
 import type { TtlNodes } from '../../store/tree/keyspace.ts'
-import { LAST_WRITES } from '../errors.ts'
-import type { Files, Table } from '../files.ts'
-import { firstOf, type StoredBlock } from '../history/block.ts'
-import type { AskForRoom } from '../spare-room.ts'
+import { LAST_WRITES_LOST } from '../errors.ts'
+import type { CheckpointDb, Files } from '../files.ts'
+import { firstIndexOf, type StoredBlock } from '../history/block.ts'
+import type { RequireSpace } from '../spare-space.ts'
 import { type DeadlineCounts, NO_DEADLINES, writeDeadlines } from './deadlines.ts'
-import { folderOf, type Head, proofOfBlocks } from './head.ts'
-import { seal, unseal } from './row-checksum.ts'
+import { type CheckpointHeader, generationFolder, proofOfBlocks } from './header.ts'
+import { appendChecksum, verifyRow } from './row-checksum.ts'
 
-/** About a millisecond of work. Each row counts for some bytes more than it has. */
+/** About a millisecond of work. Each row is charged `ROW_COST_BYTES` in addition to its size. */
 const SLICE_BYTES = 512 * 1024
 const ROW_COST_BYTES = 1024
-/** A generation that does not count yet need not be written atomically, and goes in batches of so many slices. */
+/** A staged generation need not be written atomically, so it is written in batches of this many slices. */
 const STAGED_SLICES = 8
 
-/** Each row is handed to its table before the next is begun. */
+/** Can be shared, because each row is handed to its database before the next is started. */
 const writer = new ByteWriter()
 
 export interface GenerationParts {
   readonly files: Files
-  /** Lets others have the loop. */
+  /** Yields to the event loop. */
   readonly pause: () => Promise<void>
 }
 
 export class Generation {
-  /** In the order of their events. */
+  /** The history blocks, in event order. */
   blocks: readonly StoredBlock[]
-  /** Its LevelDB cannot be written any more. */
+  /** The LevelDB can no longer be written. */
   isBroken = false
-  /** Its events up to this index were found damaged. */
+  /** Events up to this index were found damaged. */
   lostTo = 0
   readonly #parts: GenerationParts
-  /** Those of the blocks that have their rows. Undefined: there is no checkpoint yet. */
+  /** The blocks that have rows in the checkpoint. Undefined if there is no checkpoint yet. */
   #savedBlocks: ReadonlySet<StoredBlock> | undefined
   #savedIndex: Index
   #deadlines: DeadlineCounts | undefined
   #number: number
-  #table: Table | undefined
+  #db: CheckpointDb | undefined
   #writtenBytes = 0
 
-  /** @param head of the checkpoint that it has already, which names these blocks. */
-  constructor(parts: GenerationParts, number: number, blocks: readonly StoredBlock[], head?: Head) {
+  /** @param head The header of the existing checkpoint, which names `blocks`. */
+  constructor(parts: GenerationParts, number: number, blocks: readonly StoredBlock[], head?: CheckpointHeader) {
     this.#parts = parts
     this.#number = number
     this.blocks = blocks
@@ -61,101 +61,107 @@ export class Generation {
     this.#deadlines = head?.deadlines
   }
 
-  /** Another one after each `reopen`. */
+  /** The generation number, which changes with each `reopen`. */
   get number(): number {
     return this.#number
   }
 
-  /** The last entry that its checkpoint holds. */
+  /** The index of the last log entry that the checkpoint covers. */
   get savedIndex(): Index {
     return this.#savedIndex
   }
 
-  /** The blocks that its checkpoint names. After a failed write they differ from `blocks`, and the next start needs them. */
+  /** The blocks that the saved checkpoint names. After a failed write they differ from `blocks`, and the next start needs them. */
   get savedBlocks(): readonly StoredBlock[] {
     return [...(this.#savedBlocks ?? [])]
   }
 
-  /** Undefined until it was first written to. */
-  get table(): Pick<Table, 'compact' | 'hold' | 'isWorn'> | undefined {
-    return this.#table
+  /** Undefined until the first write. */
+  get db(): Pick<CheckpointDb, 'compact' | 'pinFiles' | 'needsReopen'> | undefined {
+    return this.#db
   }
 
-  /** Bytes of rows since it was made or read. */
+  /** The bytes of rows written since this object was created. */
   get writtenBytes(): number {
     return this.#writtenBytes
   }
 
   /**
-   * Goes on in a copy of its LevelDB. The original counts until the copy is open, is checked, and is named by the log.
+   * Continues in a copy of the LevelDB. The original stays current until the copy is open, verified, and named by the log.
    *
-   * @param switchLog names it there, or answers false.
-   * @throws StoreError MUSTER_DATA_DAMAGED too.
+   * @param switchLog Records the new generation in the log, or returns false to cancel.
+   * @throws StoreError, including MUSTER_DATA_DAMAGED.
    */
   async reopen(number: number, switchLog: () => Promise<boolean>): Promise<void> {
     const { files } = this.#parts
-    const original = folderOf(this.#number)
+    const original = generationFolder(this.#number)
     await this.close()
-    const table = await files.openTable(folderOf(number), original)
+    const db = await files.openDb(generationFolder(number), original)
     try {
-      const sealed = await table.get(STATE_METADATA_KEY)
-      const head = sealed && unseal(STATE_METADATA_KEY, sealed)
-      if (head === undefined || (JSON.parse(head.toString()) as Head).marks.appliedIndex !== this.#savedIndex) {
+      const stored = await db.get(STATE_METADATA_KEY)
+      const head = stored && verifyRow(STATE_METADATA_KEY, stored)
+      if (
+        head === undefined ||
+        (JSON.parse(head.toString()) as CheckpointHeader).marks.appliedIndex !== this.#savedIndex
+      ) {
         throw files.damaged({
           file: original,
           what: `it no longer stands at entry ${this.#savedIndex}`,
-          missing: LAST_WRITES,
+          missing: LAST_WRITES_LOST,
         })
       }
       if (!(await switchLog())) return
       this.#number = number
-      this.#table = table
+      this.#db = db
     } finally {
-      if (this.#table !== table) await table.close()
+      if (this.#db !== db) await db.close()
     }
   }
 
-  /** Writes rows of nodes, before its first checkpoint. */
+  /** Writes node rows before the generation's first checkpoint. */
   async addRows(rows: readonly StateRow[]): Promise<void> {
-    const table = await this.#open()
+    const db = await this.#open()
     for (const [key, value] of rows) {
       writer.rewind()
       writer.bytes(value)
-      this.#put(table, key)
+      this.#put(db, key)
     }
-    await table.write()
+    await db.write()
   }
 
-  /** `blocks` have to be those of the checkpoint by now. @param askForRoom for a first checkpoint. */
-  async write({ changes, ttlNodes, marks, membership, checksum }: Checkpoint, askForRoom?: AskForRoom): Promise<void> {
-    const table = await this.#open()
-    let askedBytes = this.#writtenBytes
+  /** `blocks` must already hold the checkpoint's blocks. @param requireSpace Given for a generation's first checkpoint. */
+  async write(
+    { changes, ttlNodes, marks, membership, checksum }: Checkpoint,
+    requireSpace?: RequireSpace,
+  ): Promise<void> {
+    const db = await this.#open()
+    let checkedBytes = this.#writtenBytes
     const writeBatch = async (): Promise<void> => {
-      await askForRoom?.(this.#writtenBytes - askedBytes)
-      askedBytes = this.#writtenBytes
-      await table.write()
+      await requireSpace?.(this.#writtenBytes - checkedBytes)
+      checkedBytes = this.#writtenBytes
+      await db.write()
     }
     let cost = 0
     let slices = 0
     for (const [path, node] of changes) {
       writer.rewind()
       const key = nodeKey(writer, path)
-      if (node === undefined) table.del(key)
+      if (node === undefined) db.del(key)
       else writeNode(writer, node)
-      cost += ROW_COST_BYTES + (node === undefined ? key.length : this.#put(table, key))
+      cost += ROW_COST_BYTES + (node === undefined ? key.length : this.#put(db, key))
       if (cost < SLICE_BYTES) continue
       cost = 0
       slices += 1
       await (this.#savedBlocks === undefined && slices % STAGED_SLICES === 0 ? writeBatch() : this.#parts.pause())
     }
-    const deadlines = ttlNodes === undefined ? this.#deadlines : await this.#writeDeadlines(table, ttlNodes)
+    const deadlines = ttlNodes === undefined ? this.#deadlines : await this.#writeDeadlines(db, ttlNodes)
     const { blocks } = this
     const kept = new Set(blocks)
     const saved = this.#savedBlocks ?? new Set<StoredBlock>()
-    for (const block of saved) if (!kept.has(block)) table.del(eventKey(firstOf(block)))
-    for (const block of kept) if (!saved.has(block)) this.#putJson(table, eventKey(firstOf(block)), block)
-    const head: Head = { marks, membership, nodes: checksum, blocks: proofOfBlocks(blocks).data, deadlines }
-    this.#putJson(table, STATE_METADATA_KEY, head)
+    for (const block of saved) if (!kept.has(block)) db.del(eventKey(firstIndexOf(block)))
+    for (const block of kept) if (!saved.has(block)) this.#putJson(db, eventKey(firstIndexOf(block)), block)
+    const head: CheckpointHeader = { marks, membership, nodes: checksum, blocks: proofOfBlocks(blocks).data, deadlines }
+    this.#putJson(db, STATE_METADATA_KEY, head)
     await writeBatch()
     this.#savedBlocks = kept
     this.#deadlines = deadlines
@@ -163,35 +169,32 @@ export class Generation {
   }
 
   async close(): Promise<void> {
-    const table = this.#table
-    this.#table = undefined
-    await table?.close()
+    const db = this.#db
+    this.#db = undefined
+    await db?.close()
   }
 
-  async #open(): Promise<Table> {
-    assert(
-      this.#table !== undefined || this.#savedBlocks === undefined,
-      'a saved state is reopened before it is written',
-    )
-    this.#table ??= await this.#parts.files.openTable(folderOf(this.#number))
-    return this.#table
+  async #open(): Promise<CheckpointDb> {
+    assert(this.#db !== undefined || this.#savedBlocks === undefined, 'a saved state is reopened before it is written')
+    this.#db ??= await this.#parts.files.openDb(generationFolder(this.#number))
+    return this.#db
   }
 
-  async #writeDeadlines(table: Table, timed: TtlNodes): Promise<DeadlineCounts> {
+  async #writeDeadlines(db: CheckpointDb, timed: TtlNodes): Promise<DeadlineCounts> {
     const { pause } = this.#parts
-    const batch = { put: (key: Buffer) => void this.#put(table, key), del: (key: Buffer) => table.del(key), pause }
+    const batch = { put: (key: Buffer) => void this.#put(db, key), del: (key: Buffer) => db.del(key), pause }
     return writeDeadlines(writer, timed, this.#deadlines ?? NO_DEADLINES, batch)
   }
 
-  #putJson(table: Table, key: Buffer, content: Head | StoredBlock): void {
+  #putJson(db: CheckpointDb, key: Buffer, content: CheckpointHeader | StoredBlock): void {
     writer.text(JSON.stringify(content))
-    this.#put(table, key)
+    this.#put(db, key)
   }
 
-  /** Its value is what the writer is building. @returns the length of the row. */
-  #put(table: Table, key: Buffer): number {
-    const value = seal(key, writer)
-    table.put(key, value)
+  /** Puts a row whose value is the writer's current content. @returns the size of the row. */
+  #put(db: CheckpointDb, key: Buffer): number {
+    const value = appendChecksum(key, writer)
+    db.put(key, value)
     this.#writtenBytes += key.length + value.length
     return key.length + value.length
   }

@@ -1,8 +1,8 @@
 /**
- * The checksum that every row carries on the disk.
+ * Adds and verifies the checksum that every row carries on disk.
  *
- * Owns: adding it and taking it off. It covers key and value, so that neither a changed bit nor a value under another's key is taken for
- * what was written. LevelDB copies rows from table to table without looking at them, and gives the copies good sums of its own.
+ * It covers key and value, so it detects both a flipped bit and a value stored under the wrong key. LevelDB's own checksums are not enough:
+ * it copies rows between tables unverified, and gives the copies valid checksums.
  *
  * Format: the value, then the CRC-32 of value and key (u32, big-endian).
  */
@@ -11,34 +11,34 @@ import { type ByteWriter, int32At } from '../../store/bytes.ts'
 import type { RowBlock } from '../../store/saving/row-block.ts'
 import { CRC32, crc } from '../crc.ts'
 
-export const SEAL_BYTES = 4
-/** Node.js sums longer rows faster than JavaScript does, in spite of what the call costs. */
+export const ROW_CHECKSUM_BYTES = 4
+/** Above this length, the native CRC of Node.js is faster than JavaScript despite the call overhead. */
 const SHORT_BYTES_MAX = 512
 
-/** Ends the value that `writer` is building, and returns it as it is stored. */
-export function seal(key: Buffer, writer: ByteWriter): Buffer {
+/** Appends the checksum to the value in `writer`, and returns the bytes to store. */
+export function appendChecksum(key: Buffer, writer: ByteWriter): Buffer {
   writer.u32(0)
-  const sealed = writer.finish()
-  sealed.writeInt32BE(sumOf(key, sealed), sealed.length - SEAL_BYTES)
-  return sealed
+  const stored = writer.finish()
+  stored.writeInt32BE(rowChecksumOf(key, stored), stored.length - ROW_CHECKSUM_BYTES)
+  return stored
 }
 
-/** The value that was sealed under `key`, as a view of `sealed`; undefined when key or value have changed. */
-export function unseal(key: Buffer, sealed: Buffer): Buffer | undefined {
-  const end = sealed.length - SEAL_BYTES
-  return end >= 0 && int32At(sealed, end) === sumOf(key, sealed) ? sealed.subarray(0, end) : undefined
+/** Returns the value without its checksum, as a view of `stored`, or undefined if the checksum does not match. */
+export function verifyRow(key: Buffer, stored: Buffer): Buffer | undefined {
+  const end = stored.length - ROW_CHECKSUM_BYTES
+  return end >= 0 && int32At(stored, end) === rowChecksumOf(key, stored) ? stored.subarray(0, end) : undefined
 }
 
 /**
- * Takes the seals off short, sound rows in place, from `from` on.
+ * Verifies short rows and strips their checksums in place, starting at `from`.
  *
- * @returns `to`, or the first row that is not such a one. It is unchanged, and `unseal` has to judge it.
+ * @returns `to`, or the first row that is long or invalid. That row is unchanged, and must be checked with `verifyRow`.
  */
-export function unsealShort(rows: RowBlock, from: number, to: number): number {
+export function verifyShortRows(rows: RowBlock, from: number, to: number): number {
   const { keys, keyFrom, keyTo, values, valueFrom, valueTo } = rows
   for (let at = from; at < to; at += 1) {
     const start = valueFrom[at] as number
-    const end = (valueTo[at] as number) - SEAL_BYTES
+    const end = (valueTo[at] as number) - ROW_CHECKSUM_BYTES
     if (end < start || end - start > SHORT_BYTES_MAX) return at
     const sum = crc(CRC32, keys, keyFrom[at] as number, keyTo[at] as number, crc(CRC32, values, start, end, 0))
     if (sum !== int32At(values, end)) return at
@@ -47,9 +47,9 @@ export function unsealShort(rows: RowBlock, from: number, to: number): number {
   return to
 }
 
-/** What the seal of a row should be. Signed. */
-export function sumOf(key: Buffer, sealed: Buffer): number {
-  const length = sealed.length - SEAL_BYTES
-  const ofValue = length <= SHORT_BYTES_MAX ? crc(CRC32, sealed, 0, length, 0) : crc32(sealed.subarray(0, length)) | 0
+/** The expected checksum of a stored row, as a signed integer. */
+export function rowChecksumOf(key: Buffer, stored: Buffer): number {
+  const length = stored.length - ROW_CHECKSUM_BYTES
+  const ofValue = length <= SHORT_BYTES_MAX ? crc(CRC32, stored, 0, length, 0) : crc32(stored.subarray(0, length)) | 0
   return crc(CRC32, key, 0, key.length, ofValue)
 }

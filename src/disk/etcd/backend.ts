@@ -1,38 +1,37 @@
 /**
- * The database of etcd 3's own API: `member/snap/db`, a bbolt file.
+ * Reads etcd's v3 database, the bbolt file `member/snap/db`, to find out whether it holds keys that muster would leave behind, and how much
+ * of the log it has applied.
  *
- * Owns: finding out whether it holds keys, for muster would leave them behind, and how much of the log it has applied.
- *
- * A page is a head of 16 bytes (number, flags, count) and its elements of 16 bytes. Those of a leaf are flags, position, size of key and
- * size of value; those of a branch end with the number of a page. The first two pages name the root of all buckets, the later one counts.
+ * A page has a 16-byte header (number, flags, count) and 16-byte elements. A leaf element is flags, position, key size and value size. A
+ * branch element ends with a page number. The first two pages are meta pages that point to the root bucket, and the newer one is valid.
  */
 import { type FileHandle, open } from 'node:fs/promises'
-import { Message } from './protobuf.ts'
+import { ProtoMessage } from './protobuf.ts'
 
 const MAGIC = 0xed0cdaed
-const HEAD_BYTES = 16
+const HEADER_BYTES = 16
 const ELEMENT_BYTES = 16
-/** Where a head's fields are. */
+/** Field offsets in a page header. */
 const FLAGS_AT = 8
 const COUNT_AT = 10
 const OVERFLOW_AT = 12
 const BRANCH = 1
-/** A deeper tree is a damaged one that leads in a circle. */
+/** A deeper tree must be damaged and contain a cycle. */
 const DEPTH_MAX = 32
-/** The bucket `key` is a history. Its keys are revisions, and that of a deletion has one byte more. */
+/** The bucket `key` holds the MVCC history. Its keys are revisions, and a deletion's key is one byte longer. */
 const REVISION_BYTES = 17
-/** A history with more deleted keys is not read to its beginning, and counts as one that holds keys. */
+/** If the history has more deleted keys than this, the scan stops and assumes that there are live keys. */
 const DELETED_KEYS_MAX = 100_000
 
-export interface Backend {
-  /** Keys that were deleted again do not count. */
+export interface EtcdBackend {
+  /** Deleted keys do not count. */
   readonly hasKeys: boolean
-  /** What the log did up to this index is in the database. */
+  /** The database has applied the log up to this index. */
   readonly appliedIndex: number
 }
 
-/** Undefined where there is no such file, as with etcd 2. @throws Error for one that is no database. */
-export async function readBackend(path: string): Promise<Backend | undefined> {
+/** Returns undefined if the file does not exist, as with etcd 2. @throws Error if it is not a valid database. */
+export async function readBackend(path: string): Promise<EtcdBackend | undefined> {
   let file: FileHandle
   try {
     file = await open(path)
@@ -52,18 +51,18 @@ export async function readBackend(path: string): Promise<Backend | undefined> {
   }
 }
 
-/** From the newest revision backwards, so a database that is in use says yes within its first pages. */
+/** Scans from the newest revision backwards, so that a database in use is recognized within its first pages. */
 async function hasKeys(bolt: Bolt): Promise<boolean> {
   const deleted = new Set<string>()
   for await (const { key: revision, value } of bolt.bucket('key')) {
-    const key = Buffer.from(new Message(value).bytes(1)).toString('latin1')
+    const key = Buffer.from(new ProtoMessage(value).bytes(1)).toString('latin1')
     if (revision.length > REVISION_BYTES) deleted.add(key)
     if (!deleted.has(key) || deleted.size > DELETED_KEYS_MAX) return true
   }
   return false
 }
 
-interface Pair {
+interface BoltPair {
   readonly key: Buffer
   readonly value: Buffer
 }
@@ -83,31 +82,31 @@ class Bolt {
 
   static async of(file: FileHandle): Promise<Bolt> {
     const first = await readAt(file, 0, 4096)
-    const pageBytes = first.readUInt32LE(HEAD_BYTES + 8)
+    const pageBytes = first.readUInt32LE(HEADER_BYTES + 8)
     const second = await readAt(file, pageBytes, 4096)
     const [newest] = [first, second]
-      .filter((page) => page.length >= 80 && page.readUInt32LE(HEAD_BYTES) === MAGIC)
-      .sort((a, b) => Number(b.readBigUInt64LE(HEAD_BYTES + 48) - a.readBigUInt64LE(HEAD_BYTES + 48)))
+      .filter((page) => page.length >= 80 && page.readUInt32LE(HEADER_BYTES) === MAGIC)
+      .sort((a, b) => Number(b.readBigUInt64LE(HEADER_BYTES + 48) - a.readBigUInt64LE(HEADER_BYTES + 48)))
     if (newest === undefined) throw new Error('it is no database of etcd 3')
-    return new Bolt(file, (await file.stat()).size, pageBytes, Number(newest.readBigUInt64LE(HEAD_BYTES + 16)))
+    return new Bolt(file, (await file.stat()).size, pageBytes, Number(newest.readBigUInt64LE(HEADER_BYTES + 16)))
   }
 
-  /** What a bucket holds, last key first. */
-  async *bucket(name: string): AsyncGenerator<Pair, void, void> {
-    for await (const { key, value } of this.#below(await this.#page(this.#root), 0)) {
+  /** Yields a bucket's pairs in descending key order. */
+  async *bucket(name: string): AsyncGenerator<BoltPair, void, void> {
+    for await (const { key, value } of this.#walk(await this.#page(this.#root), 0)) {
       if (key.toString() !== name) continue
-      // A small bucket stands where it is named: its page follows the root's number, which is 0, and a counter.
+      // A small bucket is stored inline: its page follows the root page number, which is 0, and a sequence counter.
       const root = Number(value.readBigUInt64LE())
-      yield* this.#below(root === 0 ? value.subarray(16) : await this.#page(root), 0)
+      yield* this.#walk(root === 0 ? value.subarray(16) : await this.#page(root), 0)
     }
   }
 
-  async *#below(page: Buffer, depth: number): AsyncGenerator<Pair, void, void> {
+  async *#walk(page: Buffer, depth: number): AsyncGenerator<BoltPair, void, void> {
     if (depth > DEPTH_MAX) throw new Error('its pages form a cycle')
     for (let at = page.readUInt16LE(COUNT_AT) - 1; at >= 0; at -= 1) {
-      const element = HEAD_BYTES + at * ELEMENT_BYTES
+      const element = HEADER_BYTES + at * ELEMENT_BYTES
       if (page.readUInt16LE(FLAGS_AT) === BRANCH) {
-        yield* this.#below(await this.#page(Number(page.readBigUInt64LE(element + 8))), depth + 1)
+        yield* this.#walk(await this.#page(Number(page.readBigUInt64LE(element + 8))), depth + 1)
       } else {
         const from = element + page.readUInt32LE(element + 4)
         const to = from + page.readUInt32LE(element + 8)
@@ -116,10 +115,10 @@ class Bolt {
     }
   }
 
-  /** A page, with those that it runs over into. */
+  /** Reads a page with its overflow pages. */
   async #page(id: number): Promise<Buffer> {
     const position = id * this.#pageBytes
-    const head = await readAt(this.#file, position, HEAD_BYTES)
+    const head = await readAt(this.#file, position, HEADER_BYTES)
     const bytes = (head.readUInt32LE(OVERFLOW_AT) + 1) * this.#pageBytes
     if (position + bytes > this.#fileBytes) throw new Error('a page reaches beyond its end')
     return readAt(this.#file, position, bytes)

@@ -1,16 +1,16 @@
 /**
- * The members of an etcd cluster, change by change.
+ * Replays the membership changes of an etcd cluster.
  *
- * Owns: which changes etcd refuses, what the others write into its store, and who votes. etcd logs a change first and checks it when it
- * is applied, so its log also holds those that it answered with an error.
+ * etcd logs a change first and validates it when it is applied, so its log also contains rejected changes. This class repeats etcd's
+ * checks, writes accepted changes to the store, and tracks the voters.
  *
- * etcd keeps two lists, and so does this. Changes are checked against the store, and raft's list says who votes. They can disagree: a
- * change of a learner's URLs drops `isLearner` from the store, and gives it no vote.
+ * Like etcd, it keeps two member lists. Changes are validated against the store, while Raft's list determines who votes. The two can
+ * disagree: updating a learner's URLs drops `isLearner` from the store, but gives it no vote.
  */
 import type { EtcdStore } from './etcd-store.ts'
 import { type EtcdMemberChange, plainPut, type RaftAttributes } from './requests.ts'
 
-/** Fixed in etcd 3.4 and 3.5, the versions that have both learners and API 2. */
+/** Hard-coded in etcd 3.4 and 3.5, the versions that have both learners and the v2 API. */
 const LEARNERS_MAX = 1
 
 export class EtcdMembers {
@@ -18,7 +18,7 @@ export class EtcdMembers {
   readonly learners: Set<string>
   readonly #store: EtcdStore
 
-  /** @param voters With `learners`: raft's list in the snapshot that `store` was loaded from. */
+  /** @param voters Together with `learners`, Raft's membership in the snapshot that `store` was loaded from. */
   constructor(store: EtcdStore, voters: readonly string[] = [], learners: readonly string[] = []) {
     this.#store = store
     this.voters = new Set(voters)
@@ -29,31 +29,31 @@ export class EtcdMembers {
     if (!this.#isAccepted(change)) return
     const { kind, id, attributes } = change
     const path = `/0/members/${id}`
-    const note = (value: RaftAttributes, prevExist: boolean): void =>
-      this.#store.carryOut({ ...plainPut(`${path}/raftAttributes`, JSON.stringify(value)), prevExist })
+    const putAttributes = (value: RaftAttributes, prevExist: boolean): void =>
+      this.#store.execute({ ...plainPut(`${path}/raftAttributes`, JSON.stringify(value)), prevExist })
     switch (kind) {
       case 'add':
-        note(attributes, false)
+        putAttributes(attributes, false)
         ;(attributes.isLearner ? this.learners : this.voters).add(id)
         return
       case 'update':
-        note(attributes, true)
+        putAttributes(attributes, true)
         return
       case 'promote':
-        note({ peerURLs: this.#stored().get(id)?.peerURLs ?? [], isLearner: false }, true)
+        putAttributes({ peerURLs: this.#stored().get(id)?.peerURLs ?? [], isLearner: false }, true)
         this.learners.delete(id)
         this.voters.add(id)
         return
       case 'remove':
-        this.#store.carryOut({ ...plainPut(path, ''), method: 'DELETE', dir: true, recursive: true })
-        this.#store.carryOut({ ...plainPut(`/0/removed_members/${id}`, ''), prevExist: false })
+        this.#store.execute({ ...plainPut(path, ''), method: 'DELETE', dir: true, recursive: true })
+        this.#store.execute({ ...plainPut(`/0/removed_members/${id}`, ''), prevExist: false })
         this.learners.delete(id)
         this.voters.delete(id)
     }
   }
 
   #isAccepted({ kind, id, attributes }: EtcdMemberChange): boolean {
-    if (this.#store.books.find(`/0/removed_members/${id}`) !== undefined) return false
+    if (this.#store.internal.find(`/0/removed_members/${id}`) !== undefined) return false
     const stored = this.#stored()
     const member = stored.get(id)
     stored.delete(id)
@@ -74,10 +74,10 @@ export class EtcdMembers {
   }
 
   #stored(): Map<string, RaftAttributes> {
-    const { books } = this.#store
+    const { internal } = this.#store
     const stored = new Map<string, RaftAttributes>()
-    for (const { key } of books.find('/0/members')?.children?.values() ?? []) {
-      const value = books.find(`${key}/raftAttributes`)?.value ?? '{}'
+    for (const { key } of internal.find('/0/members')?.children?.values() ?? []) {
+      const value = internal.find(`${key}/raftAttributes`)?.value ?? '{}'
       stored.set(key.slice(key.lastIndexOf('/') + 1), JSON.parse(value) as RaftAttributes)
     }
     return stored

@@ -1,9 +1,8 @@
 /**
- * etcd's v2 store, as far as it stands in a data directory: a snapshot, and the requests that came after it.
+ * Reconstructs etcd's v2 store from a snapshot and the requests that follow it in the log.
  *
- * Owns: its three parts (the cluster, the keys, users and roles) with the one index that they share, the events of the keys, what
- * each request does, and etcd's time. The rules are those of muster's own keyspace, which is built to match etcd's. Leaves to others: files, and what
- * becomes of it here (`rows.ts`).
+ * The store has three parts (cluster, keys, and users and roles) that share one index. Requests are executed by muster's own keyspace,
+ * whose rules match etcd's. `rows.ts` converts the result to muster's rows.
  */
 
 import type { Ttl } from '../../store/commands/command.ts'
@@ -18,30 +17,30 @@ import { compareAndDelete, compareAndSwap } from '../../store/writes/comparisons
 import { countOutcome } from '../../store/writes/counters.ts'
 import { expire, remove } from '../../store/writes/removals.ts'
 import { create, set, update } from '../../store/writes/writes.ts'
-import { unsuitable } from './errors.ts'
+import { etcdDataUnsuitable } from './errors.ts'
 import type { EtcdRequest } from './requests.ts'
 
-/** Where clients' keys are. */
-const KEYS = '/1'
+/** The prefix of client keys in etcd's store. */
+const KEYS_PREFIX = '/1'
 /** Where a member publishes its name and client URLs. */
 const ATTRIBUTES = /^(\/0\/members\/[0-9a-f]+)\/attributes$/
 
-/** The versions of etcd that carry out requests differently. Before 2.2, in-order keys have no leading zeros. */
+/** The etcd versions that execute requests differently. Before 2.2, in-order keys have no leading zeros. */
 export type Dialect = '2.0' | '2.1' | 'later'
 
 /** A node in a snapshot. */
-interface NodeJson {
+interface EtcdNodeJson {
   readonly Path: string
   readonly CreatedIndex: number
   readonly ModifiedIndex: number
   readonly ExpireTime: string
   readonly Value: string
   /** Null for a key. */
-  readonly Children: Readonly<Record<string, NodeJson>> | null
+  readonly Children: Readonly<Record<string, EtcdNodeJson>> | null
 }
 
 /** A node in an event. */
-interface ViewJson {
+interface EtcdEventNodeJson {
   readonly key: string
   readonly value?: string
   readonly dir?: boolean
@@ -51,24 +50,24 @@ interface ViewJson {
   readonly createdIndex?: number
 }
 
-interface EventJson {
+interface EtcdEventJson {
   readonly action: Event['action']
-  readonly node: ViewJson
-  readonly prevNode?: ViewJson
+  readonly node: EtcdEventNodeJson
+  readonly prevNode?: EtcdEventNodeJson
 }
 
-/** The store in a snapshot, as far as it matters here. */
+/** The fields of a store snapshot that are used here. */
 interface StoreJson {
-  readonly Root: NodeJson
+  readonly Root: EtcdNodeJson
   readonly CurrentIndex: number
   readonly CurrentVersion: number
   readonly Stats: Readonly<Record<string, number>>
   readonly WatcherHub: {
     readonly EventHistory: {
       readonly StartIndex: number
-      /** A ring. */
+      /** A ring buffer. */
       readonly Queue: {
-        readonly Events: readonly (EventJson | null)[]
+        readonly Events: readonly (EtcdEventJson | null)[]
         readonly Size: number
         readonly Front: number
         readonly Capacity: number
@@ -81,8 +80,8 @@ interface StoreJson {
 const VERSION = 2
 
 /**
- * etcd tells moments apart by the nanosecond, and what falls due first expires first. A number holds so many nanoseconds exactly for 104 days.
- * So the trees here count them from 50 days before the time with which the log begins.
+ * etcd orders expirations by the nanosecond. A JavaScript number holds nanoseconds exactly for only 104 days, so times here are relative to
+ * an epoch 50 days before the start of the log.
  */
 const DAYS_BEFORE = 50n
 const DAY_NS = 86_400_000_000_000n
@@ -90,32 +89,32 @@ const MS_NS = 1_000_000n
 
 export class EtcdStore {
   readonly keys = new Keyspace()
-  /** `/0/…` and `/2/…`: what clients never see as keys. */
-  readonly books = new Keyspace()
+  /** etcd's internal keys, `/0/…` and `/2/…`, which clients never see. */
+  readonly internal = new Keyspace()
   readonly counters: Counters = zeroCounters()
-  /** Of the keys, oldest first. */
+  /** The events of client keys, oldest first. */
   readonly events: Event[] = []
-  /** Events up to this index are gone. */
+  /** Events up to this index have been discarded. */
   clearedTo = 0
-  /** Whose rules `carryOut` follows. */
+  /** The etcd version whose rules `execute` follows. */
   dialect: Dialect = 'later'
   readonly #epochNs: bigint
   #clock: number
   #isTimeKnown = false
   #index = 0
 
-  /** @param startNs When the log begins, as far as is known. Nanoseconds since 1970. */
+  /** @param startNs The approximate start time of the log, in nanoseconds since 1970. */
   constructor(startNs: bigint) {
     this.#epochNs = startNs - DAYS_BEFORE * DAY_NS
     this.#clock = this.#timeOf(startNs)
   }
 
-  /** Whether `clockMs` tells when the log ends. */
+  /** Whether `clockMs` is the time at which the log ends. */
   get isTimeKnown(): boolean {
     return this.#isTimeKnown
   }
 
-  /** When etcd last looked for keys that fall due. Milliseconds since 1970. */
+  /** When etcd last checked for expired keys, in milliseconds since 1970. */
   get clockMs(): number {
     return Number((this.#epochNs + BigInt(this.#clock)) / MS_NS)
   }
@@ -124,11 +123,11 @@ export class EtcdStore {
     return this.#index
   }
 
-  /** Fills an empty store with a snapshot. @throws Error for JSON that is no such thing. */
+  /** Loads a snapshot into an empty store. @throws Error if the JSON is not a valid snapshot. */
   load(json: string): void {
     const { Root, CurrentIndex, CurrentVersion, Stats, WatcherHub } = JSON.parse(json) as StoreJson
     if (CurrentVersion !== VERSION) throw new Error(`its store has version ${CurrentVersion}, and ${VERSION} is known`)
-    for (const part of Object.values(Root.Children ?? {})) this.#hang(part)
+    for (const part of Object.values(Root.Children ?? {})) this.#insertSubtree(part)
     this.#index = CurrentIndex
     for (const name of Object.keys(this.counters) as (keyof Counters)[]) this.counters[name] = Stats[name] ?? 0
     const { StartIndex, Queue } = WatcherHub.EventHistory
@@ -140,13 +139,13 @@ export class EtcdStore {
   }
 
   /**
-   * @param nextSyncNs When the next SYNC was, if there was one.
-   * @throws TakeoverError where it cannot be known what etcd did.
+   * @param nextSyncNs The time of the next SYNC request, if there is one.
+   * @throws TakeoverError if etcd's result cannot be determined.
    */
-  carryOut(request: EtcdRequest, nextSyncNs?: bigint): void {
-    // A member may be removed while its attributes are on their way.
+  execute(request: EtcdRequest, nextSyncNs?: bigint): void {
+    // A member may be removed while its attribute update is in flight.
     const member = ATTRIBUTES.exec(request.path)?.[1]
-    if (member !== undefined && this.books.find(member) === undefined) return
+    if (member !== undefined && this.internal.find(member) === undefined) return
     if (request.method === 'SYNC') this.#expire(this.#timeOf(request.timeNs))
     else if (request.method !== 'GET' && request.method !== 'QGET') {
       this.#write(request, nextSyncNs === undefined ? this.#clock : this.#timeOf(nextSyncNs))
@@ -154,37 +153,41 @@ export class EtcdStore {
   }
 
   #write(request: EtcdRequest, now: number): void {
-    const isOfKeys = isKey(request.path)
-    const tree = isOfKeys ? this.keys : this.books
+    const isClientKey = isKey(request.path)
+    const tree = isClientKey ? this.keys : this.internal
     tree.advanceTo(this.#index)
-    const path = isOfKeys ? request.path.slice(KEYS.length) || '/' : trimmed(request.path)
+    const path = isClientKey ? request.path.slice(KEYS_PREFIX.length) || '/' : trimTrailingSlash(request.path)
     const { expirationNs } = request
     const ttl =
       expirationNs === undefined
         ? undefined
-        : { ms: this.#timeOf(expirationNs) - now, expirationMs: wholeMs(expirationNs) }
-    // etcd asks for no SYNC while nothing falls due, which may be for days.
+        : { ms: this.#timeOf(expirationNs) - now, expirationMs: ceilMs(expirationNs) }
+    // etcd proposes no SYNC while no key has a TTL, which may be for days.
     if (ttl !== undefined && this.keys.nextDue() === undefined) this.#isTimeKnown = false
-    const { kind, outcome } = carryOut(tree, path, request, ttl, now, this.dialect)
-    if (this.dialect === '2.0' && isOfKeys && !outcome.ok && dependsOnRelease(request, tree.find(path))) {
-      throw unsuitable(
+    const { kind, outcome } = execute(tree, path, request, ttl, now, this.dialect)
+    if (this.dialect === '2.0' && isClientKey && !outcome.ok && dependsOnRelease(request, tree.find(path))) {
+      throw etcdDataUnsuitable(
         `etcd 2.0 wrote them, and its releases disagree about a ${request.method} of ${path} in the log; start that etcd again, and copy its keys with muster import --from`,
       )
     }
     this.#index = tree.storeIndex
     countOutcome(this.counters, kind, outcome)
-    if (isOfKeys && outcome.ok && !outcome.event.refresh) this.#happened(outcome.event, now)
+    if (isClientKey && outcome.ok && !outcome.event.refresh) this.#recordEvent(outcome.event, now)
   }
 
-  /** What is left of times to live was reckoned in nanoseconds, and of at most 54 days. */
-  #happened(event: Event, now: number): void {
-    const nowMs = wholeMs(this.#epochNs + BigInt(now))
-    const told = (view: NodeView): NodeView =>
+  /** Recomputes the remaining TTLs in the event. The keyspace computed them from nanoseconds, and capped them at 54 days. */
+  #recordEvent(event: Event, now: number): void {
+    const nowMs = ceilMs(this.#epochNs + BigInt(now))
+    const withRemainingTtl = (view: NodeView): NodeView =>
       view.expirationMs === undefined ? view : { ...view, ttlSeconds: ttlSeconds(view.expirationMs, nowMs) }
-    this.events.push({ ...event, node: told(event.node), prevNode: event.prevNode && told(event.prevNode) })
+    this.events.push({
+      ...event,
+      node: withRemainingTtl(event.node),
+      prevNode: event.prevNode && withRemainingTtl(event.prevNode),
+    })
   }
 
-  /** In the time of these trees. 0 would mean never. */
+  /** Converts to nanoseconds since this store's epoch. The result is at least 1, since 0 means never. */
   #timeOf(ns: bigint): number {
     return Math.max(1, Number(ns - this.#epochNs))
   }
@@ -196,18 +199,18 @@ export class EtcdStore {
     while (this.keys.dueAt(time) !== undefined) {
       expire(this.keys, time, (event) => {
         this.counters.expireCount += 1
-        this.#happened(event, time)
+        this.#recordEvent(event, time)
       })
     }
     this.#index = this.keys.storeIndex
   }
 
-  #hang({ Path, CreatedIndex, ModifiedIndex, ExpireTime, Value, Children: children }: NodeJson): void {
-    const tree = isKey(Path) ? this.keys : this.books
-    const path = isKey(Path) ? Path.slice(KEYS.length) : Path
+  #insertSubtree({ Path, CreatedIndex, ModifiedIndex, ExpireTime, Value, Children: children }: EtcdNodeJson): void {
+    const tree = isKey(Path) ? this.keys : this.internal
+    const path = isKey(Path) ? Path.slice(KEYS_PREFIX.length) : Path
     const expirationNs = ExpireTime.startsWith('0001-') ? undefined : nanoseconds(ExpireTime)
     const due = expirationNs === undefined ? 0 : this.#timeOf(expirationNs)
-    const expirationMs = wholeMs(expirationNs ?? 0n)
+    const expirationMs = ceilMs(expirationNs ?? 0n)
     if (path !== '') {
       const node =
         children === null
@@ -215,21 +218,21 @@ export class EtcdStore {
           : makeDirectory(path, CreatedIndex, due, expirationMs, new Children())
       tree.put(tree.walk(path), path, node, CreatedIndex)
     }
-    for (const child of Object.values(children ?? {})) this.#hang(child)
+    for (const child of Object.values(children ?? {})) this.#insertSubtree(child)
   }
 }
 
-type Answered = { readonly kind: Parameters<typeof countOutcome>[1]; readonly outcome: Outcome }
+type ExecutedRequest = { readonly kind: Parameters<typeof countOutcome>[1]; readonly outcome: Outcome }
 
-/** As etcd chooses the operation of its store. */
-function carryOut(
+/** Selects the store operation for a request as etcd does, and executes it. */
+function execute(
   tree: Keyspace,
   path: string,
   request: EtcdRequest,
   ttl: Ttl | undefined,
   clock: number,
   dialect: Dialect,
-): Answered {
+): ExecutedRequest {
   const { method, value, dir, prevValue, prevExist, recursive, refresh } = request
   const prevIndex = request.prevIndex > BigInt(Number.MAX_SAFE_INTEGER) ? request.prevIndex : Number(request.prevIndex)
   const isCompared = request.prevIndex !== 0n || prevValue !== ''
@@ -267,15 +270,15 @@ function dependsOnRelease(request: EtcdRequest, node: Node | undefined): boolean
 }
 
 function isKey(path: string): boolean {
-  return path === KEYS || path.startsWith(`${KEYS}/`)
+  return path === KEYS_PREFIX || path.startsWith(`${KEYS_PREFIX}/`)
 }
 
-/** etcd makes its folder of users with a slash behind. */
-function trimmed(path: string): string {
+/** etcd creates its users directory with a trailing slash. */
+function trimTrailingSlash(path: string): string {
   return path.replace(/\/+$/, '') || '/'
 }
 
-function readEvent({ action, node, prevNode }: EventJson): Event {
+function readEvent({ action, node, prevNode }: EtcdEventJson): Event {
   const view = viewOf(node)
   const isCreated = prevNode === undefined && (action === 'set' || action === 'create')
   const before = prevNode === undefined ? undefined : viewOf(prevNode)
@@ -290,18 +293,25 @@ function viewOf({
   ttl = 0,
   modifiedIndex = 0,
   createdIndex = 0,
-}: ViewJson): NodeView {
-  const expirationMs = expiration === undefined ? undefined : wholeMs(nanoseconds(expiration))
-  return { key: key.slice(KEYS.length) || '/', value, dir, expirationMs, ttlSeconds: ttl, modifiedIndex, createdIndex }
+}: EtcdEventNodeJson): NodeView {
+  const expirationMs = expiration === undefined ? undefined : ceilMs(nanoseconds(expiration))
+  return {
+    key: key.slice(KEYS_PREFIX.length) || '/',
+    value,
+    dir,
+    expirationMs,
+    ttlSeconds: ttl,
+    modifiedIndex,
+    createdIndex,
+  }
 }
 
-/** Of a date with up to nine digits behind the second. */
+/** Parses a date with up to nine fractional digits into nanoseconds since 1970. */
 function nanoseconds(text: string): bigint {
   const fraction = /\.(\d+)/.exec(text)?.[1] ?? ''
   return BigInt(Date.parse(text.replace(/\.\d+/, ''))) * MS_NS + BigInt(fraction.padEnd(9, '0'))
 }
 
-/** Rounded up. */
-function wholeMs(ns: bigint): number {
+function ceilMs(ns: bigint): number {
   return Number((ns + MS_NS - 1n) / MS_NS)
 }

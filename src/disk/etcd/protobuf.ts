@@ -1,15 +1,13 @@
 /**
- * Messages in protobuf's binary form, read without their schema.
- *
- * Owns: fields by number. Leaves to others: what each number means, at the place that asks for it.
+ * A schemaless reader for protobuf messages. Callers access fields by number.
  */
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 
-/** One message. Of a field that comes more than once the last value counts, as protobuf has it, but for `all`. */
-export class Message {
+/** A decoded message. If a field occurs more than once, the last value wins as in protobuf, except in the `repeated` accessors. */
+export class ProtoMessage {
   readonly #fields = new Map<number, (bigint | Uint8Array)[]>()
 
-  /** @throws Error when the bytes are no message. */
+  /** @throws Error if the bytes are not a valid message. */
   constructor(bytes: Uint8Array) {
     const reader = new BinaryReader(bytes)
     while (reader.pos < reader.len) {
@@ -25,21 +23,21 @@ export class Message {
   }
 
   /** An unsigned integer; 0 when it is missing. */
-  big(field: number): bigint {
+  bigint(field: number): bigint {
     const value = this.#fields.get(field)?.at(-1)
     return typeof value === 'bigint' ? value : 0n
   }
 
-  /** The same as a number. @throws Error where it is none that a number can hold. */
+  /** An unsigned integer as a number. @throws Error if it exceeds the safe integer range. */
   number(field: number): number {
-    const value = this.big(field)
+    const value = this.bigint(field)
     if (value > BigInt(Number.MAX_SAFE_INTEGER))
       throw new RangeError(`field ${field} holds ${value}, which is too large`)
     return Number(value)
   }
 
   flag(field: number): boolean {
-    return this.big(field) !== 0n
+    return this.bigint(field) !== 0n
   }
 
   /** Empty when it is missing. */
@@ -53,13 +51,13 @@ export class Message {
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8')
   }
 
-  /** Integers of a field that may come more than once. */
-  all(field: number): readonly bigint[] {
+  /** The values of a repeated integer field. */
+  repeatedInts(field: number): readonly bigint[] {
     return (this.#fields.get(field) ?? []).filter((value) => typeof value === 'bigint')
   }
 
-  /** Texts or messages of a field that may come more than once. */
-  allBytes(field: number): readonly Uint8Array[] {
+  /** The values of a repeated string or message field. */
+  repeatedBytes(field: number): readonly Uint8Array[] {
     return (this.#fields.get(field) ?? []).filter((value) => typeof value !== 'bigint')
   }
 

@@ -1,27 +1,24 @@
 /**
- * A data directory of etcd, read whole: who the member is, and what its store holds at the end of its log.
- *
- * Owns: which parts there are. Changes nothing.
+ * Reads an etcd data directory: the member's identity, and the state of its store at the end of its log. Modifies nothing.
  */
 
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { messageOf } from '../../platform/coded-error.ts'
 import { readBackend } from './backend.ts'
-import { damaged, unsuitable } from './errors.ts'
-import { ETCD_FOLDER, usualWalDir } from './etcd-folder.ts'
+import { etcdDataDamaged, etcdDataUnsuitable } from './errors.ts'
+import { defaultWalDir, ETCD_FOLDER } from './etcd-folder.ts'
 import { EtcdMembers } from './etcd-members.ts'
 import { type Dialect, EtcdStore } from './etcd-store.ts'
 import { type EtcdMemberChange, type EtcdRequest, readMemberChange, readRequest, VERSION_PATH } from './requests.ts'
 import { type EtcdSnapshot, listSnapshots, readSnapshot, snapshotIndex } from './snapshot-file.ts'
-import { type EtcdEntry, type EtcdLog, holdsWal, newestFile, readWal } from './wal.ts'
+import { type EtcdEntry, type EtcdLog, hasWalFiles, newestFile, readWal } from './wal.ts'
 
-/** What an etcd left. */
+/** The contents of an etcd data directory. */
 export interface EtcdData {
   /** In hex without leading zeros, as are all ids here. */
   readonly memberId: string
   readonly clusterId: string
-  /** Members that vote. */
   readonly voters: readonly string[]
   readonly learners: readonly string[]
   /** The folder that the log was read from, as an absolute path. */
@@ -29,24 +26,24 @@ export interface EtcdData {
   readonly store: EtcdStore
   /** Whether there are keys of etcd's v3 API too, which are not in the store. */
   readonly usesApi3: boolean
-  /** Of the last entry of the log. */
+  /** The index of the last log entry. */
   readonly index: number
   readonly term: number
-  /** Up to here the member knew that a majority has the log. */
+  /** The last index that the member knew to be committed. */
   readonly commitIndex: number
   /** The latest term that the member knew. */
   readonly currentTerm: number
-  /** When etcd was last seen at work. Milliseconds since 1970. */
+  /** When etcd was last known to be running, in milliseconds since 1970. */
   readonly aliveMs: number
-  /** The file of the newest snapshot, where an older one and the log stood in for it. */
+  /** The path of the newest snapshot, if it was damaged and an older snapshot and the log were used instead. */
   readonly damagedSnapshot: string | undefined
 }
 
 /**
- * Reads what etcd left in a data directory, up to the end of its log: what may not have been committed counts as well, since what
- * was acknowledged may look so on one member.
+ * Reads an etcd data directory up to the end of its log. Entries that are not marked as committed are included, since an acknowledged entry
+ * may look uncommitted on one member.
  *
- * @param walDir etcd's `--wal-dir`; empty where it had none.
+ * @param walDir etcd's `--wal-dir`, or empty if it had none.
  * @throws TakeoverError
  */
 export async function readEtcd(dataDir: string, walDir = ''): Promise<EtcdData> {
@@ -61,11 +58,11 @@ export async function readEtcd(dataDir: string, walDir = ''): Promise<EtcdData> 
     try {
       store.load(Buffer.from(snapshot.store).toString('utf8'))
     } catch (error) {
-      throw damaged(snapshot.file, `cannot be read (${messageOf(error)})`, error)
+      throw etcdDataDamaged(snapshot.file, `cannot be read (${messageOf(error)})`, error)
     }
   }
   const backend = await readBackend(join(folder, 'snap', 'db')).catch((error: unknown) => {
-    throw damaged(join(folder, 'snap', 'db'), 'cannot be read', error)
+    throw etcdDataDamaged(join(folder, 'snap', 'db'), 'cannot be read', error)
   })
   // Only etcd 3 has that database.
   if (backend === undefined) store.dialect = dialectOf(store, requests)
@@ -75,7 +72,7 @@ export async function readEtcd(dataDir: string, walDir = ''): Promise<EtcdData> 
     if (request === undefined) continue
     if (request === 'api3Put') usesApi3 ||= (snapshot?.index ?? 0) + at + 1 > (backend?.appliedIndex ?? 0)
     else if ('kind' in request) members.change(request)
-    else store.carryOut(request, syncsNs[at])
+    else store.execute(request, syncsNs[at])
   }
   const { index, term } = endOf(snapshot, log)
   return {
@@ -95,7 +92,7 @@ export async function readEtcd(dataDir: string, walDir = ''): Promise<EtcdData> 
   }
 }
 
-/** The last entry alone, without carrying out any. @throws TakeoverError */
+/** Returns the index and term of the last entry, without executing any entries. @throws TakeoverError */
 export async function readLogEnd(dataDir: string, walDir: string): Promise<Pick<EtcdData, 'index' | 'term'>> {
   const { snapshot, log } = await readSnapshotAndLog(join(dataDir, ETCD_FOLDER, 'snap'), walDir)
   return endOf(snapshot, log)
@@ -106,40 +103,42 @@ function endOf(snapshot: EtcdSnapshot | undefined, log: EtcdLog): Pick<EtcdData,
   return { index, term }
 }
 
-/** The usual place comes second, for a log that was moved there while the flag stayed. */
+/** Falls back to the default location, in case the log was moved there but the flag was kept. */
 async function findWal(dataDir: string, walDir: string): Promise<string> {
-  const usual = usualWalDir(dataDir)
-  for (const folder of [walDir, usual]) if (folder !== '' && (await holdsWal(folder))) return resolve(folder)
-  if (existsSync(usual)) throw damaged(usual, 'holds no log that goes on behind the snapshot')
-  throw unsuitable(`there is no log in ${walDir || usual}; set --wal-dir to the directory where etcd kept its log`)
+  const usual = defaultWalDir(dataDir)
+  for (const folder of [walDir, usual]) if (folder !== '' && (await hasWalFiles(folder))) return resolve(folder)
+  if (existsSync(usual)) throw etcdDataDamaged(usual, 'holds no log that goes on behind the snapshot')
+  throw etcdDataUnsuitable(
+    `there is no log in ${walDir || usual}; set --wal-dir to the directory where etcd kept its log`,
+  )
 }
 
 /**
- * By the last version that the cluster noted; 2.0 noted none. It holds for all entries, since an etcd that was upgraded carries out
- * everything after its snapshot anew, by its own rules.
+ * Derives the dialect from the last cluster version that was recorded. etcd 2.0 recorded none. It applies to all entries, since an upgraded
+ * etcd replays everything after its snapshot by its own rules.
  */
-function dialectOf(store: EtcdStore, requests: readonly Asked[]): Dialect {
-  const noted = requests.findLast(
+function dialectOf(store: EtcdStore, requests: readonly DecodedEtcdEntry[]): Dialect {
+  const versionPut = requests.findLast(
     (request): request is EtcdRequest =>
       typeof request === 'object' && 'path' in request && request.path === VERSION_PATH,
   )
-  const version = noted?.value ?? store.books.find(VERSION_PATH)?.value
+  const version = versionPut?.value ?? store.internal.find(VERSION_PATH)?.value
   if (version === undefined) return '2.0'
   return /^2\.[01]\./.test(version) ? '2.1' : 'later'
 }
 
 interface SnapshotAndLog {
-  /** Undefined where the log has everything. */
+  /** Undefined if the log holds the whole history. */
   readonly snapshot: EtcdSnapshot | undefined
   readonly log: EtcdLog
   readonly damagedSnapshot: string | undefined
 }
 
 /**
- * The newest snapshot, and the log from there on.
+ * Reads the newest snapshot and the log after it.
  *
- * An etcd that is killed while it writes a snapshot leaves part of one. Its log still has what the snapshot was made of, so an older
- * one does as well, if the log follows it without a hole and reaches as far as the damaged one did.
+ * An etcd that is killed while it writes a snapshot leaves a partial file. Its log still has the entries for that snapshot. So an older
+ * snapshot is used instead, if the log continues it without a gap and reaches the index of the damaged one.
  */
 async function readSnapshotAndLog(folder: string, wal: string): Promise<SnapshotAndLog> {
   const [newest, ...older] = await listSnapshots(folder)
@@ -149,9 +148,9 @@ async function readSnapshotAndLog(folder: string, wal: string): Promise<Snapshot
     snapshot = await readSnapshot(newest)
   } catch (damage) {
     for (const file of [...older, undefined]) {
-      const instead = await followedFrom(file, wal).catch(() => undefined)
-      if (instead !== undefined && lastIndex(instead.log) >= snapshotIndex(newest)) {
-        return { ...instead, damagedSnapshot: newest }
+      const fallback = await readFromSnapshot(file, wal).catch(() => undefined)
+      if (fallback !== undefined && lastIndex(fallback.log) >= snapshotIndex(newest)) {
+        return { ...fallback, damagedSnapshot: newest }
       }
     }
     throw damage
@@ -159,12 +158,15 @@ async function readSnapshotAndLog(folder: string, wal: string): Promise<Snapshot
   return { snapshot, log: await logAfter(snapshot, wal), damagedSnapshot: undefined }
 }
 
-async function followedFrom(file: string | undefined, wal: string): Promise<Omit<SnapshotAndLog, 'damagedSnapshot'>> {
+async function readFromSnapshot(
+  file: string | undefined,
+  wal: string,
+): Promise<Omit<SnapshotAndLog, 'damagedSnapshot'>> {
   const snapshot = file === undefined ? undefined : await readSnapshot(file)
   return { snapshot, log: await logAfter(snapshot, wal) }
 }
 
-/** A snapshot that came from the leader may end before entries of an earlier term, which were never committed. */
+/** A snapshot that came from the leader may be followed by entries of an earlier term, which were never committed. */
 async function logAfter(snapshot: EtcdSnapshot | undefined, wal: string): Promise<EtcdLog> {
   const log = await readWal(wal, snapshot?.index ?? 0)
   const isOutdated = (log.entries[0]?.term ?? 0) < (snapshot?.term ?? 0)
@@ -175,18 +177,21 @@ function lastIndex({ entries }: EtcdLog): number {
   return entries.at(-1)?.index ?? 0
 }
 
-type Asked = EtcdRequest | EtcdMemberChange | 'api3Put' | undefined
+type DecodedEtcdEntry = EtcdRequest | EtcdMemberChange | 'api3Put' | undefined
 
-function readEntry(wal: string, { index, kind, data }: EtcdEntry): Asked {
+function readEntry(wal: string, { index, kind, data }: EtcdEntry): DecodedEtcdEntry {
   try {
     return kind === 'membership' ? readMemberChange(data) : readRequest(data)
   } catch (error) {
-    throw damaged(wal, `holds an entry at index ${index} that cannot be read`, error)
+    throw etcdDataDamaged(wal, `holds an entry at index ${index} that cannot be read`, error)
   }
 }
 
-/** For each request the time of the next SYNC, which tells best when it was made: they come twice a second while anything falls due. */
-function nextSyncs(requests: readonly Asked[]): readonly (bigint | undefined)[] {
+/**
+ * For each request, the time of the next SYNC. That is the best estimate of the request's time, since SYNCs come twice a second while any
+ * key has a TTL.
+ */
+function nextSyncs(requests: readonly DecodedEtcdEntry[]): readonly (bigint | undefined)[] {
   let next: bigint | undefined
   return requests
     .map((request) => {

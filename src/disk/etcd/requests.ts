@@ -1,13 +1,13 @@
 /**
- * What an entry of etcd's log asks of its v2 store.
+ * Decodes the entries of etcd's log into v2 store requests and membership changes, and recognizes v3 puts.
  *
- * Owns: the fields of a request, and telling requests of API 3 apart. Leaves to others: carrying them out (`etcd-store.ts`).
+ * `etcd-store.ts` executes the requests.
  */
-import { Message } from './protobuf.ts'
+import { ProtoMessage } from './protobuf.ts'
 
 const METHODS = ['PUT', 'POST', 'DELETE', 'GET', 'QGET', 'SYNC'] as const
 
-/** A request of API 2, as the member that received it wrote it down. */
+/** A v2 API request, as logged by the member that received it. */
 export interface EtcdRequest {
   readonly method: (typeof METHODS)[number]
   /** `/0/…` is the cluster, `/1/…` the keys, `/2/…` users and roles. */
@@ -16,23 +16,23 @@ export interface EtcdRequest {
   readonly dir: boolean
   readonly prevValue: string
   readonly prevIndex: bigint
-  /** Undefined: not given. */
+  /** Undefined if not given. */
   readonly prevExist: boolean | undefined
-  /** Nanoseconds since 1970; undefined: permanent. */
+  /** In nanoseconds since 1970. Undefined for a key without a TTL. */
   readonly expirationNs: bigint | undefined
   readonly recursive: boolean
   readonly refresh: boolean
-  /** Of a SYNC: what falls due until then, nanoseconds since 1970. */
+  /** For a SYNC, the time up to which keys expire, in nanoseconds since 1970. */
   readonly timeNs: bigint
 }
 
-/** What etcd stores of a member, apart from its name and client URLs. */
+/** etcd's stored attributes of a member, apart from its name and client URLs. */
 export interface RaftAttributes {
   readonly peerURLs?: readonly string[] | null
   readonly isLearner?: boolean
 }
 
-/** A change of the members that was asked for. etcd may have refused it. */
+/** A proposed membership change. etcd may have rejected it. */
 export interface EtcdMemberChange {
   readonly kind: 'add' | 'remove' | 'update' | 'promote'
   /** In hex without leading zeros. */
@@ -40,39 +40,44 @@ export interface EtcdMemberChange {
   readonly attributes: RaftAttributes
 }
 
-/** Where etcd notes the oldest version among its members. */
+/** The key in which etcd records the oldest version among its members. */
 export const VERSION_PATH = '/0/version'
 
-/** Fields of the message that wraps every request since 3.0. */
-const Wrapped = { api2: 2, put: 4, transaction: 6, clusterVersion: 1300, memberAttributes: 1301 } as const
-/** By raft's numbers. The last one adds a learner. */
-const CHANGES = ['add', 'remove', 'update', 'add'] as const
+/** Field numbers of `InternalRaftRequest`, which wraps every request since etcd 3.0. */
+const InternalRequestField = { api2: 2, put: 4, transaction: 6, clusterVersion: 1300, memberAttributes: 1301 } as const
+/** Indexed by Raft's `ConfChangeType`. The last one adds a learner. */
+const CONF_CHANGE_KINDS = ['add', 'remove', 'update', 'add'] as const
 
 /**
- * `api3Put` for an entry that may store a key of API 3. Undefined for one that stores no key at all: a read, an alarm, a lease.
+ * Returns `api3Put` for an entry that may store a v3 key, and undefined for an entry that stores no key, such as a read, an alarm or a
+ * lease.
  *
- * @throws Error for one that is no request.
+ * @throws Error if the entry is not a request.
  */
 export function readRequest(data: Uint8Array): EtcdRequest | 'api3Put' | undefined {
-  const message = new Message(data)
+  const message = new ProtoMessage(data)
   if (isMethod(message.text(2))) return requestOf(message)
-  const inner = (field: number): Message => new Message(message.bytes(field))
-  if (message.has(Wrapped.api2)) return requestOf(inner(Wrapped.api2))
-  // These two belong to API 3, and write to the store of API 2 all the same.
-  if (message.has(Wrapped.clusterVersion)) return plainPut(VERSION_PATH, inner(Wrapped.clusterVersion).text(1))
-  if (message.has(Wrapped.memberAttributes)) return attributesPut(inner(Wrapped.memberAttributes))
-  return message.has(Wrapped.put) || mayPut(inner(Wrapped.transaction)) ? 'api3Put' : undefined
+  const inner = (field: number): ProtoMessage => new ProtoMessage(message.bytes(field))
+  if (message.has(InternalRequestField.api2)) return requestOf(inner(InternalRequestField.api2))
+  // These two are v3 requests that nevertheless write to the v2 store.
+  if (message.has(InternalRequestField.clusterVersion))
+    return plainPut(VERSION_PATH, inner(InternalRequestField.clusterVersion).text(1))
+  if (message.has(InternalRequestField.memberAttributes))
+    return attributesPut(inner(InternalRequestField.memberAttributes))
+  return message.has(InternalRequestField.put) || mayPut(inner(InternalRequestField.transaction))
+    ? 'api3Put'
+    : undefined
 }
 
-/** @throws Error for an entry that is no change of members. */
+/** @throws Error if the entry is not a membership change. */
 export function readMemberChange(data: Uint8Array): EtcdMemberChange {
-  const message = new Message(data)
-  const kind = CHANGES[message.number(2)]
-  if (kind === undefined) throw new Error(`a change of members has the type ${message.big(2)}`)
+  const message = new ProtoMessage(data)
+  const kind = CONF_CHANGE_KINDS[message.number(2)]
+  if (kind === undefined) throw new Error(`a change of members has the type ${message.bigint(2)}`)
   const context = JSON.parse(message.text(4) || '{}') as RaftAttributes & { readonly isPromote?: boolean }
   return {
     kind: kind === 'add' && context.isPromote === true ? 'promote' : kind,
-    id: message.big(3).toString(16),
+    id: message.bigint(3).toString(16),
     attributes: { peerURLs: context.peerURLs ?? [], isLearner: context.isLearner ?? false },
   }
 }
@@ -84,36 +89,36 @@ export function plainPut(path: string, value: string): EtcdRequest {
   return { method: 'PUT', path, value, ...conditions, ...rest }
 }
 
-function attributesPut(request: Message): EtcdRequest {
-  const attributes = new Message(request.bytes(2))
-  const clientURLs = attributes.allBytes(2).map((url) => Buffer.from(url).toString('utf8'))
+function attributesPut(request: ProtoMessage): EtcdRequest {
+  const attributes = new ProtoMessage(request.bytes(2))
+  const clientURLs = attributes.repeatedBytes(2).map((url) => Buffer.from(url).toString('utf8'))
   const value = JSON.stringify({ name: attributes.text(1), clientURLs })
-  return plainPut(`/0/members/${request.big(1).toString(16)}/attributes`, value)
+  return plainPut(`/0/members/${request.bigint(1).toString(16)}/attributes`, value)
 }
 
 /** Whether either branch of a transaction has a put (field 2), perhaps within another transaction (field 4). */
-function mayPut(transaction: Message): boolean {
-  return [...transaction.allBytes(2), ...transaction.allBytes(3)]
-    .map((bytes) => new Message(bytes))
-    .some((operation) => operation.has(2) || mayPut(new Message(operation.bytes(4))))
+function mayPut(transaction: ProtoMessage): boolean {
+  return [...transaction.repeatedBytes(2), ...transaction.repeatedBytes(3)]
+    .map((bytes) => new ProtoMessage(bytes))
+    .some((operation) => operation.has(2) || mayPut(new ProtoMessage(operation.bytes(4))))
 }
 
-function requestOf(message: Message): EtcdRequest {
+function requestOf(message: ProtoMessage): EtcdRequest {
   const method = message.text(2)
   if (!isMethod(method)) throw new Error(`a request has the method "${method}"`)
-  const expiration = BigInt.asIntN(64, message.big(9))
+  const expiration = BigInt.asIntN(64, message.bigint(9))
   return {
     method,
     path: message.text(3),
     value: message.text(4),
     dir: message.flag(5),
     prevValue: message.text(6),
-    prevIndex: message.big(7),
+    prevIndex: message.bigint(7),
     prevExist: message.has(8) ? message.flag(8) : undefined,
     expirationNs: expiration === 0n ? undefined : expiration,
     recursive: message.flag(12),
     refresh: message.flag(17),
-    timeNs: BigInt.asIntN(64, message.big(15)),
+    timeNs: BigInt.asIntN(64, message.bigint(15)),
   }
 }
 

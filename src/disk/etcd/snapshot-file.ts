@@ -1,15 +1,15 @@
 /**
- * Snapshots of etcd 2 and 3: `member/snap/TERM-INDEX.snap`.
+ * Lists, reads and verifies the snapshot files of etcd 2 and 3: `member/snap/TERM-INDEX.snap`.
  *
- * Owns: their names and sums. Leaves to others: which one counts (`read-etcd.ts`), the store's JSON in it (`etcd-store.ts`).
+ * `read-etcd.ts` chooses the snapshot, and `etcd-store.ts` parses the store's JSON in it.
  */
 
 import { readdir, readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { messageOf } from '../../platform/coded-error.ts'
 import { crc32c } from '../leveldb/crc32c.ts'
-import { damaged } from './errors.ts'
-import { Message } from './protobuf.ts'
+import { etcdDataDamaged } from './errors.ts'
+import { ProtoMessage } from './protobuf.ts'
 
 /** A snapshot of the v2 store. */
 export interface EtcdSnapshot {
@@ -28,7 +28,7 @@ const INDEX_DIGITS = 16
 
 /** The files of all snapshots, newest first. */
 export async function listSnapshots(folder: string): Promise<readonly string[]> {
-  const names = (await readdir(folder).catch(none)).filter((each) => NAME.test(each))
+  const names = (await readdir(folder).catch(emptyIfMissing)).filter((each) => NAME.test(each))
   return names
     .sort()
     .reverse()
@@ -47,24 +47,24 @@ export async function readSnapshot(file: string): Promise<EtcdSnapshot> {
     const { data, sum } = unwrap(bytes)
     if (data.length === 0) throw new Error('it is empty')
     if (crc32c(data) !== sum) throw new Error('its checksum does not match')
-    const snapshot = new Message(data)
-    const metadata = new Message(snapshot.bytes(2))
+    const snapshot = new ProtoMessage(data)
+    const metadata = new ProtoMessage(snapshot.bytes(2))
     const ids = (field: number): readonly string[] =>
-      new Message(metadata.bytes(1)).all(field).map((id) => id.toString(16))
+      new ProtoMessage(metadata.bytes(1)).repeatedInts(field).map((id) => id.toString(16))
     const members = { voters: ids(1), learners: ids(2) }
     return { file, index: metadata.number(2), term: metadata.number(3), ...members, store: snapshot.bytes(1) }
   } catch (error) {
-    throw damaged(file, `is damaged (${messageOf(error)})`, error)
+    throw etcdDataDamaged(file, `is damaged (${messageOf(error)})`, error)
   }
 }
 
-/** etcd makes the folder with its first start, so without it there is no snapshot either. */
-function none(error: unknown): readonly string[] {
+/** etcd creates the folder on its first start, so a missing folder means that there is no snapshot. */
+function emptyIfMissing(error: unknown): readonly string[] {
   if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return []
   throw error
 }
 
 function unwrap(bytes: Uint8Array): { readonly data: Uint8Array; readonly sum: number } {
-  const outer = new Message(bytes)
-  return { data: outer.bytes(2), sum: Number(outer.big(1)) }
+  const outer = new ProtoMessage(bytes)
+  return { data: outer.bytes(2), sum: Number(outer.bigint(1)) }
 }

@@ -1,45 +1,44 @@
 /**
- * An etcd's data directory becomes a muster's: the same member of the same cluster, with the same keys, indexes and users.
+ * Converts an etcd data directory into a muster data directory: the same member of the same cluster, with the same keys, indexes and users.
  *
- * Owns: when that is to be done, and the order in which it reaches the disk: the log names it last, so a start that was cut short
- * begins anew. Nothing of etcd's is changed, so etcd may go on with its own data. Leaves to others: reading it (`read-etcd.ts`), its
- * form here (`rows.ts`), what is noted of it (`takeover-file.ts`).
+ * The log names the new state last, so an interrupted takeover starts over. etcd's files are not modified, so etcd can still resume with
+ * them.
  */
 import { memberId, type SnapshotMeta } from '../../raft/types.ts'
 import type { Disk, StoredMemberState, StoredRaftState } from '../../replica/disk.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import type { StoreOptions } from '../../store/options.ts'
 import { RowImporter } from '../../store/saving/row-importer.ts'
-import { unsuitable } from './errors.ts'
+import { etcdDataUnsuitable } from './errors.ts'
 import { ETCD_FOLDER } from './etcd-folder.ts'
 import { type EtcdData, readEtcd } from './read-etcd.ts'
 import { rowsOf } from './rows.ts'
-import { writeNote } from './takeover-file.ts'
+import { writeTakeoverFile } from './takeover-file.ts'
 
 /**
- * Reads what etcd left in `dataDir`.
+ * Reads etcd's data in `dataDir`, and checks that they can be taken over.
  *
  * @param leaveApi3Keys Leave keys of etcd's v3 API behind instead of refusing.
- * @param walDir etcd's `--wal-dir`; empty where it had none.
+ * @param walDir etcd's `--wal-dir`, or empty if it had none.
  * @throws TakeoverError
  */
 export async function readToTakeOver(dataDir: string, leaveApi3Keys: boolean, walDir = ''): Promise<EtcdData> {
   const data = await readEtcd(dataDir, walDir)
   if (data.usesApi3 && !leaveApi3Keys) {
-    throw unsuitable(
+    throw etcdDataUnsuitable(
       `${dataDir} also holds keys of etcd's v3 API, which muster does not serve; to leave them behind, start with --leave-api3-keys`,
     )
   }
   if (data.voters.includes(data.memberId)) return data
   if (data.learners.includes(data.memberId)) {
-    throw unsuitable(
+    throw etcdDataUnsuitable(
       `member ${data.memberId} is a learner; move the voting members to muster first, then move the folder ${ETCD_FOLDER} away and start this one with --initial-cluster-state=existing`,
     )
   }
-  throw unsuitable(`member ${data.memberId} was removed from its cluster; take over the data of another member`)
+  throw etcdDataUnsuitable(`member ${data.memberId} was removed from its cluster; take over the data of another member`)
 }
 
-/** Fills an empty database with it. */
+/** Writes etcd's data into an empty database. */
 export async function takeOver(
   disk: Disk,
   dataDir: string,
@@ -50,7 +49,7 @@ export async function takeOver(
   const intake = new RowImporter(staging, options)
   for (const [key, value] of rowsOf(data)) if (intake.add(key, value)) await intake.flush()
   const state = { raft: raftStateOf(data), store: await intake.finish() }
-  await writeNote(dataDir, data)
+  await writeTakeoverFile(dataDir, data)
   await saveState(disk, state, {}, staging)
   return state
 }

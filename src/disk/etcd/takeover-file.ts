@@ -1,75 +1,86 @@
 /**
- * What muster notes beside etcd's data once it has begun to take them over.
+ * Maintains `taken-over.json`, which muster writes next to etcd's data when it starts a takeover, and detects whether etcd has run on its
+ * data since.
  *
- * Owns: the file `taken-over.json`, and noticing that etcd went on with its data since. Leaves to others: what a member of several has
- * promised the others (`server/start/takeover-cluster.ts`), which is kept here as it is, since it is worth as much as the log that it rests on.
+ * The file also stores this member's Paxos acceptor state (`server/start/takeover-cluster.ts`) as opaque JSON, since that state is only
+ * valid together with etcd's log.
  */
 
 import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { replaceFile } from '../../platform/replace-file.ts'
 import { TakeoverError } from './errors.ts'
-import { ETCD_FOLDER, holdsEtcd, usualWalDir } from './etcd-folder.ts'
+import { defaultWalDir, ETCD_FOLDER, hasEtcdData } from './etcd-folder.ts'
 import { type EtcdData, readLogEnd } from './read-etcd.ts'
-import { holdsWal, newestFile } from './wal.ts'
+import { hasWalFiles, newestFile } from './wal.ts'
 
 const FILE = 'taken-over.json'
 
-/** How far etcd's log went when it was taken over, and how its newest file looked then. */
-interface Note {
+/** The end of etcd's log at the takeover, and the name and modification time of its newest file. */
+interface TakeoverRecord {
   readonly index: number
-  /** Missing in notes of earlier releases. */
+  /** Missing in files from earlier releases. */
   readonly term?: number
-  /** Missing where the log is in the data directory, which may be moved. */
+  /** Missing if the log is inside the data directory, so that the directory can be moved. */
   readonly walDir?: string
   readonly file: string
   readonly changedMs: number
-  /** JSON. Undefined: nothing was promised yet. */
+  /** The Paxos acceptor state as JSON. Undefined if nothing has been promised yet. */
   readonly pledge?: unknown
 }
 
-/** The last entry of etcd's log, and where that is. */
+/** The last entry of etcd's log, and the log's folder. */
 type LogEnd = Pick<EtcdData, 'index' | 'term' | 'walDir'>
 
-/** What was promised, as it was given to `writeNote`. */
-export async function readPledge(dataDir: string): Promise<unknown> {
-  return (await readNote(dataDir))?.pledge
+/** Returns the acceptor state that was passed to `writeTakeoverFile`. */
+export async function readAcceptorState(dataDir: string): Promise<unknown> {
+  return (await readTakeoverFile(dataDir))?.pledge
 }
 
-/** Notes how far etcd's log goes, and on the disk before this returns. @param pledge Undefined: what was promised before stays. */
-export async function writeNote(dataDir: string, { index, term, walDir }: LogEnd, pledge?: unknown): Promise<void> {
+/** Durably records the end of etcd's log. @param pledge The acceptor state. If undefined, the stored state is kept. */
+export async function writeTakeoverFile(
+  dataDir: string,
+  { index, term, walDir }: LogEnd,
+  pledge?: unknown,
+): Promise<void> {
   const newest = await newestFile(walDir)
-  const place = walDir === resolve(usualWalDir(dataDir)) ? {} : { walDir }
-  const note: Note = { index, term, ...place, ...newest, pledge: pledge ?? (await readPledge(dataDir)) }
+  const walDirField = walDir === resolve(defaultWalDir(dataDir)) ? {} : { walDir }
+  const record: TakeoverRecord = {
+    index,
+    term,
+    ...walDirField,
+    ...newest,
+    pledge: pledge ?? (await readAcceptorState(dataDir)),
+  }
   const path = join(dataDir, FILE)
-  await replaceFile(path, `${JSON.stringify(note)}\n`, { isInternal: true })
+  await replaceFile(path, `${JSON.stringify(record)}\n`, { isInternal: true })
 }
 
 /**
- * Looks whether etcd went on with its data since they were taken over: then there are two pasts, and only their owner knows which one
- * counts.
+ * Fails if etcd has written to its data since the takeover. The two histories have then diverged, and only the operator can choose between
+ * them.
  *
  * @throws TakeoverError
  */
 export async function checkNotResumed(dataDir: string): Promise<void> {
-  const note = await readNote(dataDir)
-  if (note === undefined || !holdsEtcd(dataDir)) return
-  const walDir = note.walDir ?? usualWalDir(dataDir)
-  if (!(await holdsWal(walDir))) return
+  const record = await readTakeoverFile(dataDir)
+  if (record === undefined || !hasEtcdData(dataDir)) return
+  const walDir = record.walDir ?? defaultWalDir(dataDir)
+  if (!(await hasWalFiles(walDir))) return
   const now = await newestFile(walDir)
-  if (now.file === note.file && now.changedMs === note.changedMs) return
-  // A copy of the directory may have other times.
+  if (now.file === record.file && now.changedMs === record.changedMs) return
+  // A copy of the directory may have different modification times, so compare the log itself.
   const { index, term } = await readLogEnd(dataDir, walDir)
-  if (index <= note.index && term === (note.term ?? term)) return
+  if (index <= record.index && term === (record.term ?? term)) return
   throw new TakeoverError(
     'MUSTER_ETCD_DATA_UNSUITABLE',
     `cannot start on "${dataDir}": etcd has written to its data since muster took them over; move the folder ${ETCD_FOLDER} away to go on with muster's data, or db, cluster.json and ${FILE} to take over etcd's again`,
   )
 }
 
-async function readNote(dataDir: string): Promise<Note | undefined> {
+async function readTakeoverFile(dataDir: string): Promise<TakeoverRecord | undefined> {
   try {
-    return JSON.parse(await readFile(join(dataDir, FILE), 'utf8')) as Note
+    return JSON.parse(await readFile(join(dataDir, FILE), 'utf8')) as TakeoverRecord
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined
     throw error

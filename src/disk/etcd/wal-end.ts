@@ -1,19 +1,17 @@
 /**
- * The place where a file of etcd's log stops making sense: is that its end, or damage?
- *
- * Owns: what a crash may leave, and finding records without the lengths that lead to them. Leaves to others: reading the log (`wal.ts`).
+ * Helpers that decide whether an invalid record in etcd's WAL is a torn write at the end of the log, or damage.
  */
 import { BinaryReader } from '@bufbuild/protobuf/wire'
 
 export const LENGTH_BYTES = 8
-/** The highest byte of a length tells of padding. */
+/** The highest byte of the length field encodes the padding. */
 export const LENGTH_MASK = 0xff_ffff_ffff_ffffn
-/** What a disk writes in one piece. */
+/** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512
 /** etcd writes a record's fields in this order, each after its tag. */
 const Tag = { kind: 0x08, sum: 0x10, data: 0x1a } as const
 
-/** The record that begins at `from`, as long as its own fields say. Undefined where there is none. */
+/** Returns the record at `from`, delimited by its own protobuf fields instead of the length prefix, or undefined if there is none. */
 export function recordAt(bytes: Buffer, from: number): Buffer | undefined {
   const rest = bytes.subarray(from)
   const reader = new BinaryReader(rest)
@@ -33,8 +31,8 @@ export function recordAt(bytes: Buffer, from: number): Buffer | undefined {
 }
 
 /**
- * Whether a whole record begins after `from`. Its sum cannot tell, since that goes on from the sum of a record which may be lost. But eight
- * bytes that state the exact length of the record behind them are no accident.
+ * Whether a complete record starts after `from`. Checksums cannot show this, since each continues from that of a previous record, which may
+ * be lost. But eight bytes that state the exact length of the following record are unlikely to be a coincidence.
  */
 export function hasRecordAfter(bytes: Buffer, from: number): boolean {
   for (let at = bytes.indexOf(Tag.kind, from + LENGTH_BYTES); at !== -1; at = bytes.indexOf(Tag.kind, at + 1)) {
@@ -44,7 +42,7 @@ export function hasRecordAfter(bytes: Buffer, from: number): boolean {
   return false
 }
 
-/** Whether a crash may have left this: the file ends within the record, or a sector of it was never written. */
+/** Whether a crash could have caused this: the file ends within the record, or one of its sectors was never written. */
 export function isTorn(bytes: Buffer, from: number, length: number): boolean {
   const to = from + length
   if (to > bytes.length) return true

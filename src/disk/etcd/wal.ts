@@ -1,20 +1,18 @@
 /**
- * The write-ahead log of etcd 2 and 3: `member/wal/SEQUENCE-INDEX.wal`.
+ * Reads the write-ahead log of etcd 2 and 3: `member/wal/SEQUENCE-INDEX.wal`.
  *
- * Owns: records, their running sum, which files belong together. Leaves to others: what a crash may leave at the end (`wal-end.ts`), what
- * entries ask for (`requests.ts`).
- *
- * A record is its length (8 bytes, little-endian; the highest byte tells of padding) and a message of type, sum and data. Files are made
- * at full size, so that a length of zero ends one. Each sum goes on from that of the record before it, also from file to file.
+ * A record is its length (8 bytes, little-endian; the highest byte encodes the padding) and a message of type, CRC and data. Files are
+ * preallocated, so a length of zero ends a file. Each CRC continues from that of the previous record, also across files. `wal-end.ts`
+ * recognizes torn writes, and `requests.ts` decodes the entries.
  */
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32c } from '../leveldb/crc32c.ts'
-import { damaged } from './errors.ts'
-import { Message } from './protobuf.ts'
+import { etcdDataDamaged } from './errors.ts'
+import { ProtoMessage } from './protobuf.ts'
 import { hasRecordAfter, isTorn, LENGTH_BYTES, LENGTH_MASK, recordAt } from './wal-end.ts'
 
-/** An entry of etcd's raft. */
+/** A Raft log entry of etcd. */
 export interface EtcdEntry {
   readonly index: number
   readonly term: number
@@ -22,21 +20,21 @@ export interface EtcdEntry {
   readonly data: Uint8Array
 }
 
-/** What the log says. */
+/** The contents of the log. */
 export interface EtcdLog {
   /** In hex, without leading zeros. */
   readonly memberId: string
   readonly clusterId: string
   readonly term: number
   readonly commitIndex: number
-  /** After the index that was asked for, without holes. */
+  /** The entries after the requested index, without gaps. */
   readonly entries: readonly EtcdEntry[]
 }
 
 const Kind = { metadata: 1, entry: 2, state: 3, sum: 4, snapshot: 5 } as const
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/
 
-interface LogFile {
+interface EtcdWalFile {
   readonly name: string
   readonly sequence: bigint
   readonly firstIndex: number
@@ -48,18 +46,18 @@ interface LogFile {
  * @throws TakeoverError MUSTER_ETCD_DATA_DAMAGED.
  */
 export async function readWal(folder: string, afterIndex: number): Promise<EtcdLog> {
-  const reading = new Reading(afterIndex)
+  const reader = new WalReader(afterIndex)
   const files = filesFrom(await readdir(folder), afterIndex)
-  if (files.length === 0) throw damaged(folder, 'holds no log that goes on behind the snapshot')
+  if (files.length === 0) throw etcdDataDamaged(folder, 'holds no log that goes on behind the snapshot')
   for (const [at, { name }] of files.entries()) {
     const file = join(folder, name)
-    reading.take(file, await readFile(file), at === files.length - 1)
+    reader.addFile(file, await readFile(file), at === files.length - 1)
   }
-  return reading.log(folder)
+  return reader.result(folder)
 }
 
 /** Whether `folder` exists and has files of a log. */
-export async function holdsWal(folder: string): Promise<boolean> {
+export async function hasWalFiles(folder: string): Promise<boolean> {
   try {
     return (await readdir(folder)).some((name) => NAME.test(name))
   } catch (error) {
@@ -68,7 +66,7 @@ export async function holdsWal(folder: string): Promise<boolean> {
   }
 }
 
-/** The file that is written to, and when that was last done. Milliseconds since 1970. */
+/** The name of the newest log file, and its modification time in milliseconds since 1970. */
 export async function newestFile(folder: string): Promise<{ readonly file: string; readonly changedMs: number }> {
   const names = (await readdir(folder)).filter((name) => NAME.test(name)).sort()
   const file = names.at(-1) ?? ''
@@ -76,9 +74,9 @@ export async function newestFile(folder: string): Promise<{ readonly file: strin
 }
 
 /** The files that hold `afterIndex` and what follows, in order. */
-function filesFrom(names: readonly string[], afterIndex: number): readonly LogFile[] {
+function filesFrom(names: readonly string[], afterIndex: number): readonly EtcdWalFile[] {
   const files = names
-    .flatMap((name): readonly LogFile[] => {
+    .flatMap((name): readonly EtcdWalFile[] => {
       const [, sequence, index] = NAME.exec(name) ?? []
       if (sequence === undefined || index === undefined) return []
       return [{ name, sequence: BigInt(`0x${sequence}`), firstIndex: Number(`0x${index}`) }]
@@ -89,40 +87,40 @@ function filesFrom(names: readonly string[], afterIndex: number): readonly LogFi
   wanted.forEach((file, at) => {
     const before = wanted[at - 1]
     if (before !== undefined && file.sequence !== before.sequence + 1n) {
-      throw damaged(file.name, `does not follow ${before.name}: a file between them is missing`)
+      throw etcdDataDamaged(file.name, `does not follow ${before.name}: a file between them is missing`)
     }
   })
   return wanted
 }
 
-/** Records so far. */
-class Reading {
+/** Accumulates the records of the log's files. */
+class WalReader {
   readonly #afterIndex: number
-  #sum = 0
-  #metadata: Message | undefined
-  #state: Message | undefined
+  #crc = 0
+  #metadata: ProtoMessage | undefined
+  #state: ProtoMessage | undefined
   #entries: EtcdEntry[] = []
 
   constructor(afterIndex: number) {
     this.#afterIndex = afterIndex
   }
 
-  /** @param isLast Only the last file may end in a record that a crash cut short. */
-  take(file: string, bytes: Buffer, isLast: boolean): void {
+  /** @param isLast Only the last file may end in a torn record. */
+  addFile(file: string, bytes: Buffer, isLast: boolean): void {
     let at = 0
-    // Without the padding, whose size no sum guards.
+    // The end of the last valid record, without its padding, whose size no checksum covers.
     let readTo = 0
     while (at + LENGTH_BYTES <= bytes.length) {
       const field = bytes.readBigUInt64LE(at)
       const length = Number(field & LENGTH_MASK)
       const padding = field >> 63n === 1n ? Number((field >> 56n) & 7n) : 0
       const from = at + LENGTH_BYTES
-      if (from + length > bytes.length || !this.#record(file, bytes.subarray(from, from + length))) {
-        const fail = (why: string): Error => damaged(file, `is damaged at byte ${at}: ${why}`)
-        if (this.#record(file, recordAt(bytes, from))) throw fail('the length of a record is wrong')
+      if (from + length > bytes.length || !this.#readRecord(file, bytes.subarray(from, from + length))) {
+        const fail = (why: string): Error => etcdDataDamaged(file, `is damaged at byte ${at}: ${why}`)
+        if (this.#readRecord(file, recordAt(bytes, from))) throw fail('the length of a record is wrong')
         if (field !== 0n && !(isLast && isTorn(bytes, from, length))) throw fail('a record does not match its checksum')
         if (at === 0) throw fail('its first record is missing')
-        // A record that is torn may look whole from outside.
+        // A torn record may still have valid framing.
         const isFramed = recordAt(bytes, from)?.length === length
         if (hasRecordAfter(bytes, isFramed ? from : readTo)) throw fail('a record cannot be read, and more follow it')
         return
@@ -132,56 +130,56 @@ class Reading {
     }
   }
 
-  log(folder: string): EtcdLog {
-    if (this.#metadata === undefined) throw damaged(folder, 'does not say whose log it is')
+  result(folder: string): EtcdLog {
+    if (this.#metadata === undefined) throw etcdDataDamaged(folder, 'does not say whose log it is')
     return {
-      memberId: this.#metadata.big(1).toString(16),
-      clusterId: this.#metadata.big(2).toString(16),
+      memberId: this.#metadata.bigint(1).toString(16),
+      clusterId: this.#metadata.bigint(2).toString(16),
       term: this.#state?.number(1) ?? 0,
       commitIndex: this.#state?.number(3) ?? 0,
       entries: this.#entries,
     }
   }
 
-  /** False for a record that is not what was written. */
-  #record(file: string, bytes: Uint8Array | undefined): boolean {
+  /** Returns false if the record is invalid or its checksum does not match. */
+  #readRecord(file: string, bytes: Uint8Array | undefined): boolean {
     if (bytes === undefined) return false
-    let record: Message
+    let record: ProtoMessage
     try {
-      record = new Message(bytes)
+      record = new ProtoMessage(bytes)
     } catch {
       return false
     }
     const data = record.bytes(3)
-    const sum = Number(record.big(2))
-    const kind = Number(record.big(1))
-    // The sum does not cover it.
+    const sum = Number(record.bigint(2))
+    const kind = Number(record.bigint(1))
+    // The checksum does not cover the type.
     if (kind < Kind.metadata || kind > Kind.snapshot) return false
     if (kind === Kind.sum) {
-      // The first one of all comes before anything was summed up.
-      if (this.#sum !== 0 && this.#sum !== sum) return false
-      this.#sum = sum
+      // The very first CRC record has no previous checksum to match.
+      if (this.#crc !== 0 && this.#crc !== sum) return false
+      this.#crc = sum
       return true
     }
-    const next = crc32c(data, 0, data.length, this.#sum)
+    const next = crc32c(data, 0, data.length, this.#crc)
     if (next !== sum) return false
-    this.#sum = next
-    if (kind === Kind.metadata) this.#metadata = new Message(data)
-    else if (kind === Kind.state) this.#state = new Message(data)
-    else if (kind === Kind.entry) this.#entry(file, new Message(data))
+    this.#crc = next
+    if (kind === Kind.metadata) this.#metadata = new ProtoMessage(data)
+    else if (kind === Kind.state) this.#state = new ProtoMessage(data)
+    else if (kind === Kind.entry) this.#appendEntry(file, new ProtoMessage(data))
     return true
   }
 
-  /** An entry takes the place of the one with its index, and of all behind that: a new leader had others. */
-  #entry(file: string, entry: Message): void {
+  /** An entry replaces the entry at its index and all later ones, as when a new leader overwrites the log. */
+  #appendEntry(file: string, entry: ProtoMessage): void {
     const index = entry.number(3)
     if (index <= this.#afterIndex) {
       this.#entries.length = 0
       return
     }
-    const place = index - this.#afterIndex - 1
-    if (place > this.#entries.length) throw damaged(file, `lacks the entries before index ${index}`)
-    this.#entries.length = place
+    const offset = index - this.#afterIndex - 1
+    if (offset > this.#entries.length) throw etcdDataDamaged(file, `lacks the entries before index ${index}`)
+    this.#entries.length = offset
     this.#entries.push({
       index,
       term: entry.number(2),

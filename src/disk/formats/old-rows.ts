@@ -1,58 +1,59 @@
 /**
- * The rows of formats 1 and 2, which kept everything in one LevelDB.
+ * The keys and checksums of rows in formats 1 and 2, which kept everything in one LevelDB.
  *
- * Owns: their keys and their seals. Leaves to others: the rows of the log (`raft-rows.ts`). Nodes, marks and events are what they are now,
- * but their keys have a generation (u32) behind the section.
+ * Node, marks and event rows are as in the current format, except that their keys have a generation (u32) after the section byte. Log rows
+ * are in `raft-rows.ts`.
  *
- * Format 1 had no checksums. In format 2 each row outside the section `f` ends with one. If all its bits are inverted, the value is a
- * Zstandard frame, behind an optional skippable one. While format 1 was being migrated, only rows up to a key had theirs.
+ * Format 1 had no checksums. In format 2, each row outside section `f` ends with a checksum. If the checksum is bitwise inverted, the value
+ * is a Zstandard frame, optionally preceded by a skippable frame. During a migration from format 1, only the rows up to a certain key had
+ * checksums.
  */
-// Zstandard is not imported by name: an old Node.js lacks it, and has to get as far as being refused in a sentence.
+// No named imports: an old Node.js lacks Zstandard, and must get far enough to print the version error.
 import zlib from 'node:zlib'
-import { SEAL_BYTES, sumOf, unseal } from '../checkpoint/row-checksum.ts'
+import { ROW_CHECKSUM_BYTES, rowChecksumOf, verifyRow } from '../checkpoint/row-checksum.ts'
 
 export const FORMAT_SECTION = 0x66
 export const RAFT_SECTION = 0x72
-/** The count of all synced writes (f64, sealed). */
+/** The count of all synced writes (f64, with a checksum). */
 export const COUNT_KEY: Buffer = Buffer.from([FORMAT_SECTION, 0x63])
-/** The last key that has its checksum, while others have none. */
+/** During a migration from format 1, the last key whose row has a checksum. */
 export const MIGRATED_KEY: Buffer = Buffer.from([FORMAT_SECTION, 0x6d])
-/** The generation that counts (u32). Without this row it is 1. */
+/** The current generation (u32). Without this row it is 1. */
 export const GENERATION_KEY: Buffer = Buffer.from([0x67])
 
 const GENERATION_BYTES = 4
-const SKIPPABLE = 0x184d2a50
+const SKIPPABLE_FRAME_MAGIC = 0x184d2a50
 
-/** Gives the value of a stored row, or undefined if that has changed. */
-export type Opener = (key: Buffer, stored: Buffer) => Buffer | undefined
+/** Returns the value of a stored row, or undefined if the row is corrupt. */
+export type RowDecoder = (key: Buffer, stored: Buffer) => Buffer | undefined
 
 /** @param migrated the row under `MIGRATED_KEY`. */
-export function openerOf(version: number, migrated: Buffer | undefined): Opener {
+export function rowDecoderFor(version: number, migrated: Buffer | undefined): RowDecoder {
   return (key, stored) => {
     if (version === 1 || (migrated !== undefined && key.compare(migrated) > 0)) return stored
-    return unseal(key, stored) ?? decompressed(key, stored)
+    return verifyRow(key, stored) ?? decompressRow(key, stored)
   }
 }
 
-/** The key as it is now, if the row is one of that generation's state. */
+/** Converts a key to the current format, if the row belongs to that generation's state. */
 export function stateKeyOf(key: Buffer, generation: number): Buffer | undefined {
   const isOfState = key[0] !== RAFT_SECTION && key.length > GENERATION_BYTES && key.readUInt32BE(1) === generation
   return isOfState ? Buffer.concat([key.subarray(0, 1), key.subarray(1 + GENERATION_BYTES)]) : undefined
 }
 
-/** What a stored row under `COUNT_KEY` says; undefined if it has changed. */
-export function countIn(sealed: Buffer | undefined): number | undefined {
-  return sealed === undefined ? 0 : unseal(COUNT_KEY, sealed)?.readDoubleBE()
+/** Decodes the row under `COUNT_KEY`. Returns undefined if it is corrupt. */
+export function parseWriteCount(stored: Buffer | undefined): number | undefined {
+  return stored === undefined ? 0 : verifyRow(COUNT_KEY, stored)?.readDoubleBE()
 }
 
-function decompressed(key: Buffer, sealed: Buffer): Buffer | undefined {
-  const end = sealed.length - SEAL_BYTES
-  if (end < 8 || sealed.readInt32BE(end) !== ~sumOf(key, sealed)) return undefined
-  const from = sealed.readUInt32LE(0) === SKIPPABLE ? 8 + sealed.readUInt32LE(4) : 0
+function decompressRow(key: Buffer, stored: Buffer): Buffer | undefined {
+  const end = stored.length - ROW_CHECKSUM_BYTES
+  if (end < 8 || stored.readInt32BE(end) !== ~rowChecksumOf(key, stored)) return undefined
+  const from = stored.readUInt32LE(0) === SKIPPABLE_FRAME_MAGIC ? 8 + stored.readUInt32LE(4) : 0
   try {
-    return zlib.zstdDecompressSync(sealed.subarray(from, end))
+    return zlib.zstdDecompressSync(stored.subarray(from, end))
   } catch {
-    // Damage has inverted the sum of a row that was not compressed.
+    // Damage has inverted the checksum of a row that was not compressed.
     return undefined
   }
 }

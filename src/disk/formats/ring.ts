@@ -1,14 +1,12 @@
 /**
- * The ring of format 2: the file in which batches of rows were synced before LevelDB got them.
+ * Parses the ring file of format 2, in which batches of rows were synced before they were written to LevelDB.
  *
- * Owns: its bytes, and which batches it holds whole. Leaves to others: what a missing one means (`migration.ts`).
+ * A sector is all zeros, or: CRC-32 of the rest (u32), the batch's sequence number (f64), the length of the batch's rows (u32), and the
+ * next chunk of those rows. The CRC is seeded with the sector's number in the file. A row is: length of the key (u32), length of the value
+ * (i32, -1 for a deletion), key, value. All numbers are big-endian.
  *
- * A sector is all zeros, or: CRC-32 of the rest (u32), the count of its batch (f64), the length of that batch's rows (u32), the next piece of
- * them. The sum starts from the sector's number in the file. A row is: length of the key (u32), length of the value (i32, -1 for a deletion),
- * key, value. All numbers are big-endian.
- *
- * A disk writes a sector whole or not at all. So a power cut leaves old and new sectors side by side, and a wrong sum is always damage. No
- * value can pass for a batch either, because no sector begins with a client's bytes.
+ * A disk writes a sector atomically. So a power cut leaves a mix of old and new sectors, and a wrong CRC always means damage. A value
+ * cannot be mistaken for a batch either, because no sector begins with a client's bytes.
  */
 import { crc32 } from 'node:zlib'
 import type { Row } from '../../store/saving/rows.ts'
@@ -18,38 +16,37 @@ export const RING_FILE = 'RING'
 const SECTOR_BYTES = 512
 const COUNT_AT = 4
 const LENGTH_AT = 12
-const PIECE_AT = 16
-const PIECE_BYTES = SECTOR_BYTES - PIECE_AT
-const ROW_HEAD_BYTES = 8
+const PAYLOAD_AT = 16
+const PAYLOAD_BYTES = SECTOR_BYTES - PAYLOAD_AT
+const ROW_HEADER_BYTES = 8
 const DELETED = -1
 const EMPTY = Buffer.alloc(SECTOR_BYTES)
 
 /** Rows that were written together. */
-export interface Batch {
-  /** Its number among all synced writes of the database. */
+export interface RingBatch {
+  /** The batch's sequence number among all synced writes of the database. */
   readonly count: number
   readonly rows: readonly Row[]
 }
 
-/** What a file of sectors holds. */
-export interface Sectors {
-  /** Those that are intact, in the order of their counts. Their rows are not views of the file. */
-  readonly batches: readonly Batch[]
-  /** The highest count in any sound sector; 0 if there is none. */
+export interface RingContents {
+  /** The intact batches, ordered by `count`. Their rows are copies, not views of the file. */
+  readonly batches: readonly RingBatch[]
+  /** The highest `count` in any intact sector, or 0 if there is none. */
   readonly countMax: number
-  /** Where sectors begin that are not what was written. */
+  /** The offsets of corrupt sectors. */
   readonly damagedAt: readonly number[]
 }
 
-/** Takes a file apart. Batches up to the count `after` are checked, but left out. */
-export function readSectors(file: Buffer, after: number): Sectors {
-  const pieces = new Map<number, Buffer[]>()
-  const batches: Batch[] = []
+/** Parses a ring file. Batches with a `count` up to `after` are verified but not returned. */
+export function readSectors(file: Buffer, after: number): RingContents {
+  const payloads = new Map<number, Buffer[]>()
+  const batches: RingBatch[] = []
   const damagedAt: number[] = []
   let countMax = 0
   for (let at = 0; at + SECTOR_BYTES <= file.length; at += SECTOR_BYTES) {
     if (EMPTY.compare(file, at, at + SECTOR_BYTES) === 0) continue
-    if (file.readUInt32BE(at) !== sumOf(file, at, at)) {
+    if (file.readUInt32BE(at) !== sectorChecksum(file, at, at)) {
       damagedAt.push(at)
       continue
     }
@@ -57,9 +54,9 @@ export function readSectors(file: Buffer, after: number): Sectors {
     countMax = Math.max(countMax, count)
     if (count <= after) continue
     const length = file.readUInt32BE(at + LENGTH_AT)
-    const found = pieces.get(count) ?? []
-    pieces.set(count, found)
-    found.push(file.subarray(at + PIECE_AT, at + SECTOR_BYTES))
+    const found = payloads.get(count) ?? []
+    payloads.set(count, found)
+    found.push(file.subarray(at + PAYLOAD_AT, at + SECTOR_BYTES))
     if (found.length === sectorsFor(length)) batches.push({ count, rows: rowsIn(Buffer.concat(found, length)) })
   }
   return { batches: batches.sort((a, b) => a.count - b.count), countMax, damagedAt }
@@ -68,7 +65,7 @@ export function readSectors(file: Buffer, after: number): Sectors {
 function rowsIn(bytes: Buffer): Row[] {
   const rows: Row[] = []
   for (let at = 0; at < bytes.length; ) {
-    const keyAt = at + ROW_HEAD_BYTES
+    const keyAt = at + ROW_HEADER_BYTES
     const valueAt = keyAt + bytes.readUInt32BE(at)
     const valueBytes = bytes.readInt32BE(at + 4)
     const key = bytes.subarray(keyAt, valueAt)
@@ -79,10 +76,10 @@ function rowsIn(bytes: Buffer): Row[] {
 }
 
 function sectorsFor(length: number): number {
-  return Math.ceil(length / PIECE_BYTES)
+  return Math.ceil(length / PAYLOAD_BYTES)
 }
 
-/** Of the sector at `at` in `bytes`, whose place in the file is `position`. */
-function sumOf(bytes: Uint8Array, at: number, position: number): number {
+/** The checksum of the sector at `at` in `bytes`, whose offset in the file is `position`. */
+function sectorChecksum(bytes: Uint8Array, at: number, position: number): number {
   return crc32(bytes.subarray(at + COUNT_AT, at + SECTOR_BYTES), position / SECTOR_BYTES)
 }

@@ -1,50 +1,49 @@
 /**
- * The bytes of a block of events.
+ * Encodes and decodes a block of history events.
  *
- * Owns: the format. Leaves to others: which values stay in the log (`referrals.ts`), the files (`history-files.ts`).
- *
- * A block is: the length of its events (u32), the events as `store/events/event-rows.ts` has them, and a referral for each. That is a byte of
- * flags and the places that these name. A place is that of a log entry whose command holds a value, which the event then leaves empty.
+ * A block is the length of its events (u32), the events as encoded by `store/events/event-rows.ts`, and a value reference for each event. A
+ * reference is a flags byte, followed by one location for each flag that is set. A location points to the log entry whose command holds the
+ * value, and the event's own copy of that value is left empty.
  */
 import { ByteReader, type ByteWriter } from '../../store/bytes.ts'
 import { StoreError } from '../../store/errors.ts'
 import { type Event, isRetained } from '../../store/events/event.ts'
 import { rowBytes } from '../../store/events/event-blocks.ts'
 import { decodeEvents, type EventRun, encodeEvents } from '../../store/events/event-rows.ts'
-import type { EntryPlace } from '../wal/log.ts'
+import type { EntryLocation } from '../wal/log.ts'
 
-const Referred = { value: 1, prevValue: 2 } as const
+const RefFlag = { value: 1, prevValue: 2 } as const
 
-/** Where the values of an event are that its block leaves out. */
-export interface Referral {
-  readonly value: EntryPlace | undefined
-  readonly prevValue: EntryPlace | undefined
+/** The log locations of an event's values that its block omits. */
+export interface ValueRef {
+  readonly value: EntryLocation | undefined
+  readonly prevValue: EntryLocation | undefined
 }
 
-/** A block on the disk. */
+/** Describes a block on disk. */
 export interface StoredBlock {
   readonly runs: readonly EventRun[]
-  /** What it counts for in the window of the history. */
+  /** The size that counts against the history window. */
   readonly bytes: number
   readonly file: number
   readonly from: number
   readonly length: number
   readonly checksum: number
-  /** Those of the log that it refers to. */
+  /** The log segments that the block refers to. */
   readonly segments: readonly number[]
-  /** Of its events that outlast the window (`thinning.ts`). Missing: there are none. */
-  readonly kept?: Amount
-  /** It has left the window, and holds only those. */
+  /** The totals of the block's events that are retained beyond the window (`thinning.ts`). Missing if there are none. */
+  readonly kept?: EventTotals
+  /** The block has left the window, and holds only retained events. */
   readonly isThinned?: true
 }
 
-export interface Amount {
+export interface EventTotals {
   readonly events: number
   readonly bytes: number
 }
 
 /** The field `kept` of a block with these events. */
-export function keptOf(events: readonly Event[]): Pick<StoredBlock, 'kept'> {
+export function retainedTotalsOf(events: readonly Event[]): Pick<StoredBlock, 'kept'> {
   const kept = { events: 0, bytes: 0 }
   for (const event of events) {
     if (!isRetained(event)) continue
@@ -54,11 +53,11 @@ export function keptOf(events: readonly Event[]): Pick<StoredBlock, 'kept'> {
   return kept.events === 0 ? {} : { kept }
 }
 
-export function firstOf({ runs }: StoredBlock): number {
+export function firstIndexOf({ runs }: StoredBlock): number {
   return (runs[0] as EventRun)[0]
 }
 
-export function lastOf({ runs }: StoredBlock): number {
+export function lastIndexOf({ runs }: StoredBlock): number {
   return (runs.at(-1) as EventRun)[1]
 }
 
@@ -72,53 +71,57 @@ export function runsOf(events: readonly Event[]): EventRun[] {
   return runs
 }
 
-/** @param referrals one for each event, where it has any. */
+/** @param valueRefs One for each event, or undefined for an event without references. */
 export function encodeBlock(
   writer: ByteWriter,
   events: readonly Event[],
-  referrals: readonly (Referral | undefined)[],
+  valueRefs: readonly (ValueRef | undefined)[],
 ): Buffer {
   const row = encodeEvents(
     writer,
-    events.map((event, at) => withValues(event, referrals[at], () => '')),
+    events.map((event, at) => withValues(event, valueRefs[at], () => '')),
   )
   for (let at = 0; at < events.length; at += 1) {
-    const { value, prevValue } = referrals[at] ?? {}
-    writer.u8((value === undefined ? 0 : Referred.value) | (prevValue === undefined ? 0 : Referred.prevValue))
-    if (value !== undefined) writePlace(writer, value)
-    if (prevValue !== undefined) writePlace(writer, prevValue)
+    const { value, prevValue } = valueRefs[at] ?? {}
+    writer.u8((value === undefined ? 0 : RefFlag.value) | (prevValue === undefined ? 0 : RefFlag.prevValue))
+    if (value !== undefined) writeLocation(writer, value)
+    if (prevValue !== undefined) writeLocation(writer, prevValue)
   }
   return join(row, writer.finish())
 }
 
-/** The block of a row of events, which holds all of its values. */
+/** Builds a block from a row of events that contains all of its values. */
 export function blockOfRow(row: Buffer, count: number): Buffer {
   return join(row, Buffer.alloc(count))
 }
 
-/** The events still lack the values that the referrals name. */
+/** The returned events still lack the values that `valueRefs` point to. */
 export function decodeBlock(bytes: Buffer): {
   readonly events: readonly Event[]
-  readonly referrals: readonly Referral[]
+  readonly referrals: readonly ValueRef[]
 } {
   const reader = new ByteReader(bytes)
   const events = decodeEvents(reader.bytes(reader.u32()))
-  const referrals = events.map((): Referral => {
+  const valueRefs = events.map((): ValueRef => {
     const flags = reader.u8()
-    if (flags > (Referred.value | Referred.prevValue)) {
+    if (flags > (RefFlag.value | RefFlag.prevValue)) {
       throw new StoreError('MUSTER_DATA_FORMAT_NEWER', 'cannot read past events: this data needs a newer muster')
     }
-    const value = (flags & Referred.value) === 0 ? undefined : readPlace(reader)
-    return { value, prevValue: (flags & Referred.prevValue) === 0 ? undefined : readPlace(reader) }
+    const value = (flags & RefFlag.value) === 0 ? undefined : readLocation(reader)
+    return { value, prevValue: (flags & RefFlag.prevValue) === 0 ? undefined : readLocation(reader) }
   })
   reader.end()
-  return { events, referrals }
+  return { events, referrals: valueRefs }
 }
 
-/** The event with other values where `referral` names any. */
-export function withValues(event: Event, referral: Referral | undefined, at: (place: EntryPlace) => string): Event {
-  if (referral?.value === undefined && referral?.prevValue === undefined) return event
-  const { value, prevValue } = referral
+/** Returns the event with each referenced value replaced by the result of `at`. */
+export function withValues(
+  event: Event,
+  valueRef: ValueRef | undefined,
+  at: (location: EntryLocation) => string,
+): Event {
+  if (valueRef?.value === undefined && valueRef?.prevValue === undefined) return event
+  const { value, prevValue } = valueRef
   const { node, prevNode } = event
   return {
     ...event,
@@ -127,17 +130,17 @@ export function withValues(event: Event, referral: Referral | undefined, at: (pl
   }
 }
 
-function join(row: Buffer, referrals: Buffer): Buffer {
+function join(row: Buffer, valueRefs: Buffer): Buffer {
   const length = Buffer.allocUnsafe(4)
   length.writeUInt32BE(row.length)
-  return Buffer.concat([length, row, referrals])
+  return Buffer.concat([length, row, valueRefs])
 }
 
-function writePlace(writer: ByteWriter, { segment, from, length, checksum }: EntryPlace): void {
+function writeLocation(writer: ByteWriter, { segment, from, length, checksum }: EntryLocation): void {
   for (const field of [segment.number, segment.salt, from, length, checksum]) writer.u32(field)
 }
 
-function readPlace(reader: ByteReader): EntryPlace {
+function readLocation(reader: ByteReader): EntryLocation {
   const segment = { number: reader.u32(), salt: reader.u32() }
   return { segment, from: reader.u32(), length: reader.u32(), checksum: reader.u32() }
 }

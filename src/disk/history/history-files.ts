@@ -1,8 +1,8 @@
 /**
- * The files that hold past events.
+ * Appends blocks of past events to the history files, and reads them back with their values.
  *
- * Owns: appending blocks, and reading one back with its values. The files have no order of their own and need no recovery: a block counts
- * once a checkpoint names its place and its checksum. Leaves to others: the bytes (`block.ts`), which blocks are wanted (`../storage.ts`).
+ * The files have no order of their own and need no recovery: a block is valid once a checkpoint records its location and checksum. The
+ * block format is in `block.ts`.
  */
 import { crc32 } from 'node:zlib'
 import { decodeCommand } from '../../store/commands/command-codec.ts'
@@ -10,13 +10,13 @@ import type { Event } from '../../store/events/event.ts'
 import type { LostEvents } from '../../store/ports.ts'
 import { isDamage } from '../errors.ts'
 import type { AppendFile, Files } from '../files.ts'
-import type { EntryPlace } from '../wal/log.ts'
+import type { EntryLocation } from '../wal/log.ts'
 import { segmentPath } from '../wal/record.ts'
-import { decodeBlock, firstOf, lastOf, type StoredBlock, withValues } from './block.ts'
+import { decodeBlock, firstIndexOf, lastIndexOf, type StoredBlock, withValues } from './block.ts'
 
 const FOLDER = 'history'
 
-/** A block that has no place yet. */
+/** A block that has not been written yet. */
 export interface NewBlock extends Pick<StoredBlock, 'runs' | 'bytes' | 'segments' | 'kept'> {
   readonly content: Buffer
 }
@@ -24,16 +24,16 @@ export interface NewBlock extends Pick<StoredBlock, 'runs' | 'bytes' | 'segments
 export class HistoryFiles {
   readonly #files: Files
   readonly #fileBytes: number
-  /** Each process begins a file of its own. */
+  /** The file being appended to. Each process starts a new file. */
   #tail: { readonly number: number; readonly file: AppendFile; length: number } | undefined
 
-  /** @param fileBytes A file ends with the blocks that reach this. */
+  /** @param fileBytes A new file is started once the current one reaches this size. */
   constructor(files: Files, fileBytes: number) {
     this.#files = files
     this.#fileBytes = fileBytes
   }
 
-  /** One call at a time. The blocks are synced when it resolves. */
+  /** Calls must not overlap. The blocks are synced when the promise resolves. */
   async append(blocks: readonly NewBlock[]): Promise<readonly StoredBlock[]> {
     if (blocks.length === 0) return []
     if (this.#tail !== undefined && this.#tail.length >= this.#fileBytes) await this.close()
@@ -50,21 +50,21 @@ export class HistoryFiles {
     })
   }
 
-  /** The events from that index on, of the first block that has any. */
+  /** Returns the events at or after `fromIndex`, from the first block that has any. */
   async readFrom(blocks: readonly StoredBlock[], fromIndex: number): Promise<readonly Event[] | LostEvents> {
-    const block = blocks.find((one) => lastOf(one) >= fromIndex)
+    const block = blocks.find((one) => lastIndexOf(one) >= fromIndex)
     if (block === undefined) return []
-    return (await this.read(block))?.filter(({ index }) => index >= fromIndex) ?? { lostTo: lastOf(block) }
+    return (await this.read(block))?.filter(({ index }) => index >= fromIndex) ?? { lostTo: lastIndexOf(block) }
   }
 
-  /** The events before that index, of the last block that has any. None if it is damaged. */
+  /** Returns the events before the index `before`, from the last block that has any. Returns no events if that block is damaged. */
   async readBefore(blocks: readonly StoredBlock[], before: number): Promise<readonly Event[]> {
-    const block = blocks.findLast((one) => firstOf(one) < before)
+    const block = blocks.findLast((one) => firstIndexOf(one) < before)
     const events = block && (await this.read(block))
     return events?.filter(({ index }) => index < before) ?? []
   }
 
-  /** Undefined: the block, or a value that it refers to, is damaged or gone. */
+  /** Returns undefined if the block, or a value that it refers to, is damaged or missing. */
   async read(block: StoredBlock): Promise<readonly Event[] | undefined> {
     try {
       const [content] = await this.#files.readRanges(pathOf(block.file), [block])
@@ -73,20 +73,22 @@ export class HistoryFiles {
       const values = await this.#readValues(
         referrals.flatMap(({ value, prevValue }) => [value ?? [], prevValue ?? []].flat()),
       )
-      return values && events.map((event, at) => withValues(event, referrals[at], (place) => values.get(place) ?? ''))
+      return (
+        values && events.map((event, at) => withValues(event, referrals[at], (location) => values.get(location) ?? ''))
+      )
     } catch (error) {
       if (isDamage(error)) return undefined
       throw error
     }
   }
 
-  /** Deletes the files in which none of these blocks lies. */
+  /** Deletes the files that contain none of these blocks. */
   async keepOnly(blocks: readonly StoredBlock[]): Promise<void> {
     const wanted = new Set([this.#tail?.number, ...blocks.map(({ file }) => file)])
     for (const number of await this.#numbers()) if (!wanted.has(number)) await this.#files.remove(pathOf(number))
   }
 
-  /** The next blocks begin another file. */
+  /** Closes the current file, so that the next append starts a new one. */
   async close(): Promise<void> {
     const tail = this.#tail
     this.#tail = undefined
@@ -98,15 +100,15 @@ export class HistoryFiles {
     return names.filter((name) => /^\d+\.events$/.test(name)).map((name) => Number.parseInt(name, 10))
   }
 
-  async #readValues(places: readonly EntryPlace[]): Promise<ReadonlyMap<EntryPlace, string> | undefined> {
-    const values = new Map<EntryPlace, string>()
-    for (const [path, ofSegment] of Map.groupBy(places, ({ segment }) => segmentPath(segment))) {
-      const pieces = await this.#files.readRanges(path, ofSegment)
-      for (const [at, place] of ofSegment.entries()) {
-        const data = pieces[at] as Buffer
-        const command = crc32(data) === place.checksum ? decodeCommand(data) : undefined
+  async #readValues(locations: readonly EntryLocation[]): Promise<ReadonlyMap<EntryLocation, string> | undefined> {
+    const values = new Map<EntryLocation, string>()
+    for (const [path, ofSegment] of Map.groupBy(locations, ({ segment }) => segmentPath(segment))) {
+      const buffers = await this.#files.readRanges(path, ofSegment)
+      for (const [at, location] of ofSegment.entries()) {
+        const data = buffers[at] as Buffer
+        const command = crc32(data) === location.checksum ? decodeCommand(data) : undefined
         if (command === undefined || !('value' in command)) return undefined
-        values.set(place, command.value)
+        values.set(location, command.value)
       }
     }
     return values

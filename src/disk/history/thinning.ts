@@ -1,22 +1,22 @@
 /**
- * What stays of the events that leave the window of the watchers: the changes of keys without a TTL.
+ * Thins out the events that leave the watch window, retaining only changes to keys without a TTL.
  *
- * Owns: how far back these are kept, and copying them out of their blocks. So a flood of registrations pushes no configuration out, and
- * nothing is written twice while there is no such flood. Leaves to others: which events they are (`store/events/event.ts`).
+ * These events are copied into blocks of their own, up to a limit. So a flood of service registrations does not evict configuration
+ * changes, and nothing is written twice while there is no such flood. `store/events/event.ts` defines which events are retained.
  */
 
 import { type Event, isRetained } from '../../store/events/event.ts'
 import { blocksOf, rowBytes } from '../../store/events/event-blocks.ts'
 import { type Purge, withoutPurged } from '../../store/events/purges.ts'
 import type { CheckpointData } from '../../store/saving/state-capture.ts'
-import { type Amount, lastOf, type StoredBlock } from './block.ts'
+import { type EventTotals, lastIndexOf, type StoredBlock } from './block.ts'
 import type { HistoryFiles } from './history-files.ts'
 import { writeBlocks } from './history-writer.ts'
 
-/** The newest thinned block is written again with the next events until it has this size. Otherwise each checkpoint could add a file. */
+/** The newest thinned block is rewritten with the next events until it has this size. Otherwise each checkpoint could add a file. */
 const SMALL_BYTES_MAX = 64 * 1024
 
-/** In memory at a time, after a purge. About 4 MiB. */
+/** The number of blocks held in memory at a time when rewriting after a purge. About 4 MiB. */
 const REWRITTEN_BLOCKS_MAX = 16
 
 export interface ThinningParts {
@@ -26,8 +26,8 @@ export interface ThinningParts {
   readonly lostTo: number
 }
 
-/** @param blocks with those of the cut. @returns the blocks of its checkpoint, in order. */
-export async function thin(
+/** @param blocks All blocks, including the new ones of this checkpoint. @returns the blocks that the checkpoint keeps, in order. */
+export async function thinHistory(
   parts: ThinningParts,
   blocks: readonly StoredBlock[],
   {
@@ -37,32 +37,34 @@ export async function thin(
     purges,
   }: Pick<CheckpointData, 'marks' | 'retainedEvents' | 'retentionBounds' | 'purges'>,
 ): Promise<readonly StoredBlock[]> {
-  const window = blocks.filter((block) => lastOf(block) > marks.clearedTo)
-  const left = { events: retentionBounds.eventsMax, bytes: retentionBounds.bytesMax }
-  /** Counts from the newest back. Whatever begins within the bounds is kept whole. */
-  const fits = (amount: Amount | undefined): boolean => {
-    if (amount === undefined || left.events <= 0 || left.bytes <= 0) return false
-    left.events -= amount.events
-    left.bytes -= amount.bytes
+  const window = blocks.filter((block) => lastIndexOf(block) > marks.clearedTo)
+  const budget = { events: retentionBounds.eventsMax, bytes: retentionBounds.bytesMax }
+  /** Charges the budget, from the newest events to the oldest. A block that starts within the budget is kept whole. */
+  const fits = (amount: EventTotals | undefined): boolean => {
+    if (amount === undefined || budget.events <= 0 || budget.bytes <= 0) return false
+    budget.events -= amount.events
+    budget.bytes -= amount.bytes
     return true
   }
   for (const { kept } of window) fits(kept)
   const fresh = retainedEvents.toReversed().filter((event) => fits({ events: 1, bytes: rowBytes(event) }))
-  const gone = blocks.filter((block) => lastOf(block) <= marks.clearedTo && lastOf(block) > parts.lostTo)
-  const staying = gone.toReversed().filter(({ kept }) => fits(kept))
+  const outsideWindow = blocks.filter(
+    (block) => lastIndexOf(block) <= marks.clearedTo && lastIndexOf(block) > parts.lostTo,
+  )
+  const staying = outsideWindow.toReversed().filter(({ kept }) => fits(kept))
   if (purges.length > 0) {
     const older = await rewrite(parts, staying.reverse(), purges)
-    return [...older, ...(await writeApart(parts, fresh.reverse())), ...window]
+    return [...older, ...(await writeToOwnFiles(parts, fresh.reverse())), ...window]
   }
   const leaving = staying.filter((block) => block.isThinned !== true)
   const thinned = staying.filter((block) => block.isThinned === true)
   if (leaving.length + fresh.length === 0) return [...thinned.reverse(), ...window]
   if (thinned[0] !== undefined && thinned[0].bytes < SMALL_BYTES_MAX) leaving.push(thinned.shift() as StoredBlock)
-  const events = [...(await keptIn(parts.history, leaving.reverse())), ...fresh.reverse()]
-  return [...thinned.reverse(), ...(await writeApart(parts, events)), ...window]
+  const events = [...(await readRetainedEvents(parts.history, leaving.reverse())), ...fresh.reverse()]
+  return [...thinned.reverse(), ...(await writeToOwnFiles(parts, events)), ...window]
 }
 
-/** Copies all blocks without what was purged. Their files can go then. */
+/** Copies all blocks without the purged events, so that their old files can be deleted. */
 async function rewrite(
   parts: ThinningParts,
   blocks: readonly StoredBlock[],
@@ -70,20 +72,20 @@ async function rewrite(
 ): Promise<readonly StoredBlock[]> {
   const stored: StoredBlock[] = []
   for (let at = 0; at < blocks.length; at += REWRITTEN_BLOCKS_MAX) {
-    const events = await keptIn(parts.history, blocks.slice(at, at + REWRITTEN_BLOCKS_MAX))
-    stored.push(...(await writeApart(parts, withoutPurged(events, purges))))
+    const events = await readRetainedEvents(parts.history, blocks.slice(at, at + REWRITTEN_BLOCKS_MAX))
+    stored.push(...(await writeToOwnFiles(parts, withoutPurged(events, purges))))
   }
   return stored
 }
 
-async function keptIn(history: HistoryFiles, blocks: readonly StoredBlock[]): Promise<readonly Event[]> {
+async function readRetainedEvents(history: HistoryFiles, blocks: readonly StoredBlock[]): Promise<readonly Event[]> {
   const events: (readonly Event[])[] = []
   for (const block of blocks) events.push((await history.read(block))?.filter(isRetained) ?? [])
   return events.flat()
 }
 
-/** Into files of their own: a file stays for as long as any of its blocks does. */
-async function writeApart({ history, pause }: ThinningParts, events: readonly Event[]): Promise<StoredBlock[]> {
+/** Uses separate files, because a file is kept for as long as any of its blocks is. */
+async function writeToOwnFiles({ history, pause }: ThinningParts, events: readonly Event[]): Promise<StoredBlock[]> {
   await history.close()
   const stored = await writeBlocks(history, blocksOf(events), undefined, pause)
   await history.close()

@@ -1,34 +1,35 @@
 /**
- * The rows in one block of a table.
+ * Parses the rows in one block of a LevelDB table.
  *
- * Owns: taking them apart. Entries of a block are: bytes shared with the key before, bytes that follow, length of the value; then both. A key
- * ends with number and kind of its row (u64, little-endian: the kind is the lowest byte). Behind the entries stand offsets, and their number.
+ * Each entry is: shared key bytes, unshared key bytes and value length, followed by the unshared bytes and the value. A key ends with its
+ * row's sequence number and type (u64, little-endian, with the type in the lowest byte). The restart offsets and their count follow the
+ * entries.
  */
 import { DELETED, type RowBlock } from '../../store/saving/row-block.ts'
 import { FieldError, FieldReader } from './fields.ts'
 
-/** Behind the key: number and kind. */
+/** The sequence number and type after the user key. */
 const SUFFIX_BYTES = 8
 const VALUE = 1
-/** Room for the keys of a usual block. There is more for others. */
+/** Enough for the keys of a typical block. The buffer grows for larger blocks. */
 const KEYS_BYTES_MIN = 16 * 1024
 
-/** Compares keys that end with number and kind: by key, then the newest first. */
-export function compareRows(a: Buffer, b: Buffer): number {
+/** Orders internal keys by user key, and then newest first. */
+export function compareInternalKeys(a: Buffer, b: Buffer): number {
   const [endOfA, endOfB] = [a.length - SUFFIX_BYTES, b.length - SUFFIX_BYTES]
   const byKey = a.subarray(0, endOfA).compare(b.subarray(0, endOfB))
-  return byKey !== 0 ? byKey : numberAfter(b, endOfB) - numberAfter(a, endOfA)
+  return byKey !== 0 ? byKey : readSequenceNumber(b, endOfB) - readSequenceNumber(a, endOfA)
 }
 
-/** When the row was written whose key ends at `keyTo`: a later one has a greater number. */
-export function numberAfter(keys: Buffer, keyTo: number): number {
+/** The sequence number of the row whose user key ends at `keyTo`. Later writes have higher numbers. */
+export function readSequenceNumber(keys: Buffer, keyTo: number): number {
   return keys.readUIntLE(keyTo + 1, 6)
 }
 
 /**
- * Puts the newest row of each key into `rows`, in place of those that are there. Number and kind stay behind each key.
+ * Replaces the content of `rows` with the newest row of each key. The sequence number and type remain in the buffer after each key.
  *
- * @throws FieldError when `block` is not what was written.
+ * @throws FieldError if `block` is corrupt.
  */
 export function readRows(block: Buffer, rows: RowBlock): void {
   const size = block.length
@@ -41,19 +42,19 @@ export function readRows(block: Buffer, rows: RowBlock): void {
   let keyFrom = 0
   for (let at = 0; at < end; ) {
     let shared = block[at] as number
-    let rest = block[at + 1] as number
+    let unshared = block[at + 1] as number
     let valueBytes = block[at + 2] as number
-    if ((shared | rest | valueBytes) < 128) at += 3
+    if ((shared | unshared | valueBytes) < 128) at += 3
     else {
       const fields = new FieldReader(block, at)
-      shared = fields.number()
-      rest = fields.number()
-      valueBytes = fields.number()
+      shared = fields.varint()
+      unshared = fields.varint()
+      valueBytes = fields.varint()
       at = fields.at
     }
-    const length = shared + rest
+    const length = shared + unshared
     const previousLength = keyFrom - previousFrom
-    if (shared > previousLength || length < SUFFIX_BYTES || at + rest + valueBytes > end) {
+    if (shared > previousLength || length < SUFFIX_BYTES || at + unshared + valueBytes > end) {
       throw new FieldError('a block holds an impossible row')
     }
     if (keyFrom + length > keys.length) keys = growKeys(rows, keyFrom + length)
@@ -68,7 +69,7 @@ export function readRows(block: Buffer, rows: RowBlock): void {
   }
 }
 
-/** From the end, because that is where neighbours differ. */
+/** Compares from the end, where adjacent keys usually differ. */
 function isSame(keys: Buffer, a: number, b: number, length: number): boolean {
   for (let byte = length - 1; byte >= 0; byte -= 1) if (keys[a + byte] !== keys[b + byte]) return false
   return true

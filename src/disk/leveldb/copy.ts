@@ -1,71 +1,79 @@
 /**
- * A copy of a closed LevelDB, for LevelDB to open in place of the original.
+ * Copies a closed LevelDB so that LevelDB can open the copy instead of the original, and verifies the copy afterwards.
  *
- * Owns: making it, and checking it afterwards. If LevelDB cannot read a journal as it opens, it goes on without it and deletes it. It never
- * writes to a file that it finds, so the copy is made of hard links, and takes no room.
+ * If LevelDB cannot read a journal on open, it continues without the journal and deletes it. It never modifies an existing file, so the
+ * copy consists of hard links and takes no space.
  */
 import { copyFile, link, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Row } from '../../store/saving/rows.ts'
-import { dataDamaged, isDamage, LAST_WRITES } from '../errors.ts'
+import { dataDamaged, isDamage, LAST_WRITES_LOST } from '../errors.ts'
 import { findGap, rowsOfBatch } from './journals.ts'
-import { filesOf, type Place, readJournals } from './verify.ts'
+import { type DbLocation, filesOf, readJournals } from './verify.ts'
 
-/** What file systems without hard links answer. */
-const NO_LINKS: ReadonlySet<unknown> = new Set(['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV', 'EMLINK', 'EISDIR'])
+/** The error codes of file systems without hard links. */
+const LINKS_UNSUPPORTED_CODES: ReadonlySet<unknown> = new Set([
+  'EPERM',
+  'ENOTSUP',
+  'ENOSYS',
+  'EXDEV',
+  'EMLINK',
+  'EISDIR',
+])
 const CHECKED_ROWS = 256
 
 interface Readable {
   getMany(keys: Buffer[], options: { readonly fillCache: boolean }): Promise<(Buffer | undefined)[]>
 }
 
-export function lacksLinks(error: unknown): boolean {
-  return NO_LINKS.has((error as NodeJS.ErrnoException).code)
+export function isLinkUnsupported(error: unknown): boolean {
+  return LINKS_UNSUPPORTED_CODES.has((error as NodeJS.ErrnoException).code)
 }
 
-/** @returns the rows that only its journals have, each key once. */
-export async function copyLevel(from: Place, to: Place): Promise<readonly Row[]> {
+/** @returns the rows that are only in the journals, one for each key. */
+export async function copyLevelDb(from: DbLocation, to: DbLocation): Promise<readonly Row[]> {
   const { manifest, needed } = await filesOf(from)
   for (const name of needed)
     await linkOrCopy(join(from.directory, from.folder, name), join(to.directory, to.folder, name))
   const journals = await readJournals(to, manifest, needed)
-  const gap = findGap(journals, { lastSequence: manifest.lastSequence, mayLackEnds: false })
+  const gap = findGap(journals, { lastSequence: manifest.lastSequence, allowTornEnd: false })
   if (gap !== undefined) {
-    throw dataDamaged(from.directory, { file: join(from.folder, gap.name), what: gap.what, missing: LAST_WRITES })
+    throw dataDamaged(from.directory, { file: join(from.folder, gap.name), what: gap.what, missing: LAST_WRITES_LOST })
   }
   const rows = journals.flatMap(({ records }) => records.flatMap(rowsOfBatch))
   return [...new Map(rows.map((row) => [row.key.toString('latin1'), row])).values()]
 }
 
 /** @throws StoreError MUSTER_DATA_DAMAGED unless the open copy has these rows. */
-export async function checkCopy({ directory, folder }: Place, db: Readable, rows: readonly Row[]): Promise<void> {
+export async function checkCopy({ directory, folder }: DbLocation, db: Readable, rows: readonly Row[]): Promise<void> {
   for (let from = 0; from < rows.length; from += CHECKED_ROWS) {
-    const some = rows.slice(from, from + CHECKED_ROWS)
+    const batch = rows.slice(from, from + CHECKED_ROWS)
     const found = await db.getMany(
-      some.map(({ key }) => key),
+      batch.map(({ key }) => key),
       { fillCache: false },
     )
-    if (some.every((row, at) => (row.type === 'put' ? found[at]?.equals(row.value) : found[at] === undefined))) continue
+    if (batch.every((row, at) => (row.type === 'put' ? found[at]?.equals(row.value) : found[at] === undefined)))
+      continue
     throw dataDamaged(directory, {
       file: folder,
       what: 'LevelDB did not read all of its journal',
-      missing: LAST_WRITES,
+      missing: LAST_WRITES_LOST,
     })
   }
 }
 
-/** See `Files.trimTable`. */
-export async function trimLevel(place: Place): Promise<void> {
-  // Without `CURRENT` nobody knows which files count.
-  const found = await filesOf(place).catch((error: unknown) => (isDamage(error) ? undefined : Promise.reject(error)))
-  for (const name of found?.others ?? []) await rm(join(place.directory, place.folder, name), { force: true })
+/** See `Files.trimDb`. */
+export async function trimLevelDb(location: DbLocation): Promise<void> {
+  // Without `CURRENT`, the live files cannot be determined.
+  const found = await filesOf(location).catch((error: unknown) => (isDamage(error) ? undefined : Promise.reject(error)))
+  for (const name of found?.others ?? []) await rm(join(location.directory, location.folder, name), { force: true })
 }
 
 async function linkOrCopy(from: string, to: string): Promise<void> {
   try {
     return await link(from, to)
   } catch (error) {
-    if (!lacksLinks(error)) throw error
+    if (!isLinkUnsupported(error)) throw error
   }
   await copyFile(from, to)
   const file = await open(to, 'r+')

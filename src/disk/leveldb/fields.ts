@@ -1,10 +1,10 @@
 /**
- * The numbers and byte strings that LevelDB's MANIFEST, index blocks and footers are made of.
+ * A bounds-checked reader for the varints and byte strings in LevelDB's MANIFEST, index blocks and footers.
  *
- * Owns: reading them within bounds. Bytes that end too soon, or a number beyond the safe integers, are a `FieldError`.
+ * Truncated input, or a number beyond the safe integers, throws a `FieldError`.
  */
 
-/** The bytes are not what their format says. */
+/** The bytes do not match their format. */
 export class FieldError extends Error {
   override readonly name = 'FieldError'
 }
@@ -23,7 +23,7 @@ export class FieldReader {
   }
 
   /** Seven bits a byte, lowest first; the last byte has its highest bit clear. */
-  number(): number {
+  varint(): number {
     let value = 0
     for (let factor = 1; ; factor *= 128) {
       const byte = this.#bytes[this.#at++]
@@ -34,7 +34,7 @@ export class FieldReader {
     }
   }
 
-  /** As many bytes. */
+  /** Reads `length` bytes. */
   take(length: number): Buffer {
     const from = this.#at
     this.skip(length)
@@ -46,8 +46,8 @@ export class FieldReader {
     if (this.#at > this.#bytes.length) throw new FieldError('it ends too soon')
   }
 
-  /** A byte string with its length in front. */
-  string(): Buffer {
-    return this.take(this.number())
+  /** Reads a byte string that is prefixed with its length. */
+  lengthPrefixed(): Buffer {
+    return this.take(this.varint())
   }
 }

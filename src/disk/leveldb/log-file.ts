@@ -1,17 +1,17 @@
 /**
- * LevelDB's log format, which its journals and its MANIFEST have: records in blocks of 32 KiB, each piece with a sum of its own.
+ * Reads and writes LevelDB's log format, used by its journals and its MANIFEST: records are split into checksummed fragments within blocks
+ * of 32 KiB.
  *
- * Owns: taking a file apart, and telling a write that a crash tore from bytes that have changed. LevelDB itself drops both without a
- * word. Leaves to others: what the records say (`journals.ts`, `manifest.ts`).
+ * The reader distinguishes a torn write from corruption. LevelDB itself silently drops both.
  *
- * A piece is: masked CRC-32C of type and content (u32), length (u16), type, content; all little-endian. Where fewer than seven bytes are
- * left in a block, they are zeros. Each record was synced before the next was written, so a crash can tear the last one alone.
+ * A fragment is: masked CRC-32C of type and content (u32), length (u16), type, content; all little-endian. If fewer than seven bytes are
+ * left in a block, they are zeros. Each record was synced before the next was written, so a crash can tear only the last record.
  */
-import { crc32c, masked } from './crc32c.ts'
+import { crc32c, maskCrc } from './crc32c.ts'
 
 const BLOCK_BYTES = 32_768
 const HEADER_BYTES = 7
-/** What a disk writes whole or not at all. */
+/** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512
 
 const FULL = 1
@@ -19,71 +19,71 @@ const FIRST = 2
 const MIDDLE = 3
 const LAST = 4
 
-/** What a file in this format holds. */
-export interface LogFile {
-  /** As far as the file is sound. */
+/** The parsed content of a file in this format. */
+export interface LevelLogFile {
+  /** The records before the first torn or corrupt one. */
   readonly records: readonly Buffer[]
-  /** Where a last record begins that never reached the disk whole. */
+  /** The offset of a last record that was only partly written. */
   readonly tornAt: number | undefined
-  /** Where a record begins that did, and has changed since. */
+  /** The offset of a record that was written completely and has been corrupted since. */
   readonly damagedAt: number | undefined
 }
 
-interface Piece {
+interface Fragment {
   readonly type: number
   readonly from: number
   readonly to: number
 }
 
-/** Takes a file apart, from the record at `from` on. The records are views of it where they can be. */
-export function readLogFile(bytes: Buffer, from = 0): LogFile {
+/** Parses a file, starting with the record at `from`. The records are views of `bytes` where possible. */
+export function readLogFile(bytes: Buffer, from = 0): LevelLogFile {
   const records: Buffer[] = []
-  let pieces: Buffer[] = []
+  let fragments: Buffer[] = []
   let begin = from
   for (let at = from; at < bytes.length; ) {
-    const piece = pieceAt(bytes, at)
-    const isBeginning = pieces.length === 0
+    const fragment = fragmentAt(bytes, at)
+    const isBeginning = fragments.length === 0
     if (isBeginning) begin = at
-    if (piece === undefined && isTear(bytes, begin, at)) return { records, tornAt: begin, damagedAt: undefined }
-    if (piece === undefined || (piece.type === FULL || piece.type === FIRST) !== isBeginning) {
+    if (fragment === undefined && isTornWrite(bytes, begin, at)) return { records, tornAt: begin, damagedAt: undefined }
+    if (fragment === undefined || (fragment.type === FULL || fragment.type === FIRST) !== isBeginning) {
       return { records, tornAt: undefined, damagedAt: begin }
     }
-    pieces.push(bytes.subarray(piece.from, piece.to))
-    if (piece.type === FULL || piece.type === LAST) {
-      records.push(pieces.length === 1 ? (pieces[0] as Buffer) : Buffer.concat(pieces))
-      pieces = []
+    fragments.push(bytes.subarray(fragment.from, fragment.to))
+    if (fragment.type === FULL || fragment.type === LAST) {
+      records.push(fragments.length === 1 ? (fragments[0] as Buffer) : Buffer.concat(fragments))
+      fragments = []
     }
-    at = blockEnd(piece.to) - piece.to < HEADER_BYTES ? blockEnd(piece.to) : piece.to
+    at = blockEnd(fragment.to) - fragment.to < HEADER_BYTES ? blockEnd(fragment.to) : fragment.to
   }
-  return { records, tornAt: pieces.length === 0 ? undefined : begin, damagedAt: undefined }
+  return { records, tornAt: fragments.length === 0 ? undefined : begin, damagedAt: undefined }
 }
 
-/** Where the next sound record begins behind the byte at `at`; undefined when there is none. */
-export function recordBehind(bytes: Buffer, at: number): number | undefined {
+/** The offset of the next intact record after `at`, or undefined if there is none. */
+export function findNextRecord(bytes: Buffer, at: number): number | undefined {
   for (let later = at + 1; later < bytes.length; later += 1) {
     const type = bytes[later + 6]
-    if ((type === FULL || type === FIRST) && pieceAt(bytes, later) !== undefined) return later
+    if ((type === FULL || type === FIRST) && fragmentAt(bytes, later) !== undefined) return later
   }
   return undefined
 }
 
-/** The bytes of a record that is to follow `length` bytes of sound ones. */
+/** Encodes a record to be appended at the file offset `length`. */
 export function encodeLogRecord(record: Buffer, length: number): Buffer {
   const rest = blockEnd(length) - length
   const padding = Buffer.alloc(rest < HEADER_BYTES ? rest : 0)
-  const pieces = [padding]
+  const fragments = [padding]
   for (let at = length + padding.length, from = 0; from < record.length; ) {
     const to = Math.min(record.length, from + blockEnd(at) - at - HEADER_BYTES)
-    const [whole, part] = pieces.length === 1 ? [FULL, FIRST] : [LAST, MIDDLE]
-    const piece = Buffer.concat([Buffer.alloc(HEADER_BYTES), record.subarray(from, to)])
-    piece.writeUInt16LE(to - from, 4)
-    piece[6] = to === record.length ? whole : part
-    piece.writeUInt32LE(masked(crc32c(piece, 6, piece.length)), 0)
-    pieces.push(piece)
-    at += piece.length
+    const [whole, part] = fragments.length === 1 ? [FULL, FIRST] : [LAST, MIDDLE]
+    const fragment = Buffer.concat([Buffer.alloc(HEADER_BYTES), record.subarray(from, to)])
+    fragment.writeUInt16LE(to - from, 4)
+    fragment[6] = to === record.length ? whole : part
+    fragment.writeUInt32LE(maskCrc(crc32c(fragment, 6, fragment.length)), 0)
+    fragments.push(fragment)
+    at += fragment.length
     from = to
   }
-  return Buffer.concat(pieces)
+  return Buffer.concat(fragments)
 }
 
 /** The end of the block in which the byte at `at` lies. */
@@ -91,36 +91,36 @@ function blockEnd(at: number): number {
   return at - (at % BLOCK_BYTES) + BLOCK_BYTES
 }
 
-/** The piece that begins at `at`; undefined when there is no sound one. */
-function pieceAt(bytes: Buffer, at: number): Piece | undefined {
+/** The fragment that begins at `at`, or undefined if it is not intact. */
+function fragmentAt(bytes: Buffer, at: number): Fragment | undefined {
   if (at + HEADER_BYTES > bytes.length) return undefined
   const type = bytes[at + 6] as number
   const to = at + HEADER_BYTES + bytes.readUInt16LE(at + 4)
   if (type < FULL || type > LAST || to > bytes.length || to > blockEnd(at)) return undefined
-  // A record goes on in the next block only when this one is full.
+  // A record continues in the next block only if this block is full.
   if ((type === FIRST || type === MIDDLE) && to !== blockEnd(at)) return undefined
-  return isSound(bytes, at, to) ? { type, from: at + HEADER_BYTES, to } : undefined
+  return hasValidCrc(bytes, at, to) ? { type, from: at + HEADER_BYTES, to } : undefined
 }
 
-function isSound(bytes: Buffer, at: number, to: number): boolean {
-  return masked(crc32c(bytes, at + 6, to)) === bytes.readUInt32LE(at)
+function hasValidCrc(bytes: Buffer, at: number, to: number): boolean {
+  return maskCrc(crc32c(bytes, at + 6, to)) === bytes.readUInt32LE(at)
 }
 
 /**
- * Whether the record that begins at `begin`, and has no sound piece at `at`, is the last one and was never written whole: the file ends
- * within it, or a sector of it is missing. A record that is all there, with a wrong sum, has changed.
+ * Whether the record at `begin`, which has no intact fragment at `at`, is the last record and was only partly written: the file ends within
+ * it, or one of its sectors is missing. A complete record with a wrong CRC is corrupt instead.
  */
-function isTear(bytes: Buffer, begin: number, at: number): boolean {
+function isTornWrite(bytes: Buffer, begin: number, at: number): boolean {
   if (at + HEADER_BYTES > bytes.length) return true
-  if (recordBehind(bytes, at) !== undefined) return false
-  // A piece ends with its block or with its record: where it is sound up to there, only its length has changed.
-  if (isSound(bytes, at, Math.min(bytes.length, blockEnd(at)))) return false
+  if (findNextRecord(bytes, at) !== undefined) return false
+  // A fragment ends with its block or its record. If the CRC matches up to there, only the length field is corrupt.
+  if (hasValidCrc(bytes, at, Math.min(bytes.length, blockEnd(at)))) return false
   const end = at + HEADER_BYTES + bytes.readUInt16LE(at + 4)
-  return (end > bytes.length && end <= blockEnd(at)) || hasHole(bytes, begin)
+  return (end > bytes.length && end <= blockEnd(at)) || hasZeroSector(bytes, begin)
 }
 
-/** Whether a sector from `from` on still holds what was there before the write: zeros. */
-function hasHole(bytes: Buffer, from: number): boolean {
+/** Whether a sector at or after `from` is still all zeros, as before the write. */
+function hasZeroSector(bytes: Buffer, from: number): boolean {
   for (let at = from; at < bytes.length; ) {
     const end = Math.min(at - (at % SECTOR_BYTES) + SECTOR_BYTES, bytes.length)
     if (bytes.subarray(at, end).every((byte) => byte === 0)) return true

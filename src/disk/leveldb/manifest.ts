@@ -1,28 +1,27 @@
 /**
- * LevelDB's MANIFEST: which tables make up the database, and from which journal on the rest is to be read.
+ * Replays the edits in LevelDB's MANIFEST, to find the live tables and the first journal that is still needed.
  *
- * Owns: adding up its edits. Leaves to others: taking the file apart (`log-file.ts`), comparing it with what is there
- * (`verify.ts`).
+ * The record format is in `log-file.ts`, and `verify.ts` compares the result with the files.
  */
 import { FieldError, FieldReader } from './fields.ts'
 
-/** What the edits of a MANIFEST add up to. */
+/** The state after all edits of a MANIFEST. */
 export interface Manifest {
   /** The first journal that is still needed. */
   readonly logNumber: number
-  /** Of the last row that was written when the last edit was made. */
+  /** The sequence number of the last row written before the last edit. */
   readonly lastSequence: number
-  /** Sizes of the tables, by their numbers. */
+  /** Table sizes by file number. */
   readonly tables: ReadonlyMap<number, number>
-  /** Where they stand, by their numbers. */
-  readonly places: ReadonlyMap<number, TablePlace>
+  /** Each table's level and smallest key, by file number. */
+  readonly positions: ReadonlyMap<number, TablePosition>
 }
 
-export interface TablePlace {
-  /** Tables of level 0 overlap; those of a deeper one follow each other. */
+export interface TablePosition {
+  /** Tables in level 0 may overlap. Tables in a deeper level do not. */
   readonly level: number
-  /** The least key, with the number and kind of its row. */
-  readonly least: Buffer
+  /** An internal key, which includes the sequence number and type. */
+  readonly smallestKey: Buffer
 }
 
 const Tag = {
@@ -36,46 +35,46 @@ const Tag = {
   prevLogNumber: 9,
 } as const
 
-/** @throws FieldError when an edit makes no sense, or what every MANIFEST says is missing. */
+/** @throws FieldError if an edit is invalid or a required field is missing. */
 export function readManifest(edits: readonly Buffer[]): Manifest {
   let logNumber: number | undefined
   let lastSequence: number | undefined
   const tables = new Map<number, number>()
-  const places = new Map<number, TablePlace>()
+  const positions = new Map<number, TablePosition>()
   for (const edit of edits) {
     const fields = new FieldReader(edit)
     while (fields.at < edit.length) {
-      const tag = fields.number()
+      const tag = fields.varint()
       switch (tag) {
         case Tag.comparator:
-          fields.string()
+          fields.lengthPrefixed()
           break
         case Tag.logNumber:
-          logNumber = fields.number()
+          logNumber = fields.varint()
           break
         case Tag.lastSequence:
-          lastSequence = fields.number()
+          lastSequence = fields.varint()
           break
         case Tag.nextFileNumber:
         case Tag.prevLogNumber:
-          fields.number()
+          fields.varint()
           break
         case Tag.compactPointer:
-          fields.number()
-          fields.string()
+          fields.varint()
+          fields.lengthPrefixed()
           break
         case Tag.deletedFile:
-          fields.number()
-          // A table that moves to another level is named again behind this.
-          tables.delete(fields.number())
+          fields.varint()
+          // A table that moves to another level is added again after this.
+          tables.delete(fields.varint())
           break
         case Tag.newFile: {
-          const level = fields.number()
-          const number = fields.number()
-          tables.set(number, fields.number())
-          places.set(number, { level, least: fields.string() })
-          // The greatest key.
-          fields.string()
+          const level = fields.varint()
+          const number = fields.varint()
+          tables.set(number, fields.varint())
+          positions.set(number, { level, smallestKey: fields.lengthPrefixed() })
+          // The largest key.
+          fields.lengthPrefixed()
           break
         }
         default:
@@ -84,5 +83,5 @@ export function readManifest(edits: readonly Buffer[]): Manifest {
     }
   }
   if (logNumber === undefined || lastSequence === undefined) throw new FieldError('it is cut short')
-  return { logNumber, lastSequence, tables, places }
+  return { logNumber, lastSequence, tables, positions }
 }

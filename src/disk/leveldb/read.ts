@@ -1,24 +1,24 @@
 /**
- * Every row of a LevelDB, read from its files without LevelDB.
+ * Reads every row of a LevelDB directly from its files.
  *
- * Owns: which files count, and which flaws do not keep the rows from being read. LevelDB would change the files as it opens them, and drop
- * damaged records without a word. Leaves to others: merging (`scan.ts`), and whether the rows are all there (`../checkpoint/read.ts`).
+ * LevelDB itself would modify the files on open, and silently drop damaged records. This module finds the live files, and reports damage
+ * that does not prevent reading. `scan.ts` merges the tables, and `../checkpoint/read.ts` checks that no rows are missing.
  */
 import { basename, join, relative } from 'node:path'
 import type { Damage } from '../../store/errors.ts'
 import type { RowsVisitor } from '../../store/saving/row-block.ts'
 import type { Row } from '../../store/saving/rows.ts'
-import { ANY_KEY, dataDamaged, fileUnreadable, LAST_WRITES } from '../errors.ts'
-import type { Pace } from '../files.ts'
+import { ANY_KEY_LOST, dataDamaged, fileUnreadable, LAST_WRITES_LOST } from '../errors.ts'
+import type { Throttle } from '../files.ts'
 import { FieldError } from './fields.ts'
 import { findGap, rowsOfBatch } from './journals.ts'
 import { scanTables } from './scan.ts'
 import {
   CURRENT,
+  type DbLocation,
   fileName,
   MANIFEST,
   namesIn,
-  type Place,
   readCurrent,
   readJournals,
   readManifestFile,
@@ -26,46 +26,46 @@ import {
 } from './verify.ts'
 
 /**
- * See `Files.readTable`. The `file` of the flaw begins with the name of the folder.
+ * See `Files.readDb`. The `file` of the returned damage begins with the folder's name.
  *
- * @param later rows that are laid over all others.
+ * @param later Rows that override all others.
  */
-export async function readLevel(
-  place: Place,
+export async function readLevelDb(
+  location: DbLocation,
   take: RowsVisitor,
-  pace?: Pace,
+  throttle?: Throttle,
   later: readonly Row[] = [],
 ): Promise<Damage | undefined> {
-  const { directory, folder } = place
+  const { directory, folder } = location
   let flaw: Damage | undefined
-  const note = (name: string, what: string): void => {
-    flaw ??= { file: join(basename(folder), name), what, missing: LAST_WRITES }
+  const recordFlaw = (name: string, what: string): void => {
+    flaw ??= { file: join(basename(folder), name), what, missing: LAST_WRITES_LOST }
   }
-  const names = await namesIn(place)
-  let name = await readCurrent(place, names)
+  const names = await namesIn(location)
+  let name = await readCurrent(location, names)
   if (name === undefined || !names.includes(name)) {
     const what = 'it is missing, or names no file that is there'
-    note(CURRENT, what)
+    recordFlaw(CURRENT, what)
     name = names
       .filter((each) => MANIFEST.test(each))
       .toSorted()
       .at(-1)
-    if (name === undefined) throw dataDamaged(directory, { file: join(folder, CURRENT), what, missing: ANY_KEY })
+    if (name === undefined) throw dataDamaged(directory, { file: join(folder, CURRENT), what, missing: ANY_KEY_LOST })
   }
-  const { manifest, tornAt } = await readManifestFile(place, name)
-  if (tornAt !== undefined) note(name, `it ends in the middle of a record, at byte ${tornAt}`)
-  const journals = await readJournals(place, manifest, names)
+  const { manifest, tornAt } = await readManifestFile(location, name)
+  if (tornAt !== undefined) recordFlaw(name, `it ends in the middle of a record, at byte ${tornAt}`)
+  const journals = await readJournals(location, manifest, names)
   const first = fileName(manifest.logNumber, 'log')
-  if (manifest.logNumber > 0 && journals[0]?.name !== first) note(first, 'it is missing')
-  const gap = findGap(journals, { lastSequence: manifest.lastSequence, mayLackEnds: false })
-  if (gap !== undefined) note(gap.name, gap.what)
+  if (manifest.logNumber > 0 && journals[0]?.name !== first) recordFlaw(first, 'it is missing')
+  const gap = findGap(journals, { lastSequence: manifest.lastSequence, allowTornEnd: false })
+  if (gap !== undefined) recordFlaw(gap.name, gap.what)
   try {
     const newer: Row[] = journals.flatMap(({ records }) => records.flatMap(rowsOfBatch)).concat(later)
-    await scanTables(runsOf(place, manifest, names), take, { newer, pace })
+    await scanTables(runsOf(location, manifest, names), take, { newer, throttle })
   } catch (error) {
     const file = error instanceof Error && 'path' in error ? relative(directory, String(error.path)) : folder
     if (error instanceof FieldError)
-      throw dataDamaged(directory, { file, what: error.message, missing: ANY_KEY }, error)
+      throw dataDamaged(directory, { file, what: error.message, missing: ANY_KEY_LOST }, error)
     throw fileUnreadable(directory, file, error)
   }
   return flaw

@@ -1,43 +1,43 @@
 /**
- * Everything in the files of a damaged LevelDB that is still as it was written.
+ * Reads all intact rows from the files of a damaged LevelDB. Modifies nothing.
  *
- * Owns: reading around damage: blocks of tables and records of journals whose sums are right, and of each key the newest row. LevelDB's own
- * repair believes damaged records, and its order of rows with them. Changes nothing. Leaves to others: what the rows mean (`../salvage/`).
+ * It uses the table blocks and journal records whose checksums match, and keeps the newest row of each key. LevelDB's own repair trusts
+ * damaged records, including their sequence numbers. The rows are interpreted in `../salvage/`.
  *
- * A row's number says when it was written; behind it stands whether it holds a value. In a table both follow the key, in a journal the
- * rows of a batch count on from its first number.
+ * Each row has a sequence number and a type (value or deletion). In a table, both follow the key. In a journal, the rows of a batch are
+ * numbered consecutively from the batch's first sequence number.
  */
 import { open, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isOfProcess } from '../errors.ts'
-import { crc32c, masked } from './crc32c.ts'
+import { isProcessError } from '../errors.ts'
+import { crc32c, maskCrc } from './crc32c.ts'
 import { FieldError, FieldReader } from './fields.ts'
 import { rowsOfBatch } from './journals.ts'
-import { readLogFile, recordBehind } from './log-file.ts'
-import { unsnap } from './snappy.ts'
-import { type Block, blocksOf, FOOTER_BYTES, isSound, PACKED, TRAILER_BYTES } from './table.ts'
+import { findNextRecord, readLogFile } from './log-file.ts'
+import { snappyDecompress } from './snappy.ts'
+import { type BlockRange, blocksOf, FOOTER_BYTES, hasValidCrc, SNAPPY_COMPRESSED, TRAILER_BYTES } from './table.ts'
 
 const VALUE = 1
 const BATCH_HEADER_BYTES = 12
-/** Behind the key in a table: number and kind (u64). */
+/** The sequence number and type (u64) after each key in a table. */
 const SUFFIX_BYTES = 8
 
-interface Found {
+interface RowVersion {
   readonly number: number
-  /** Undefined: the key was deleted. */
+  /** Undefined if the key was deleted. */
   readonly value: Buffer | undefined
 }
 
 export interface SalvagedFiles {
-  /** By their keys, as latin1. Undefined: known to be deleted. */
+  /** Values by key, decoded as latin1. The value is undefined for a key that is known to be deleted. */
   readonly rows: ReadonlyMap<string, Buffer | undefined>
-  /** Blocks, records and files that are not what was written, as far as they can be counted. */
+  /** The number of corrupt blocks, records and files, as far as they can be counted. */
   readonly lost: number
 }
 
 /** Reads what is left of the database in `folder`. */
 export async function salvageFiles(folder: string): Promise<SalvagedFiles> {
-  const newest = new Map<string, Found>()
+  const newest = new Map<string, RowVersion>()
   const put = (key: Buffer, number: number, value: Buffer | undefined): void => {
     const name = key.toString('latin1')
     if ((newest.get(name)?.number ?? -1) < number) newest.set(name, { number, value })
@@ -49,8 +49,8 @@ export async function salvageFiles(folder: string): Promise<SalvagedFiles> {
       if (/^\d+\.(ldb|sst)$/.test(name)) lost += await salvageTable(path, put)
       if (/^\d+\.log$/.test(name)) lost += salvageJournal(await readFile(path), put)
     } catch (error) {
-      if (isOfProcess(error)) throw error
-      // A file that the disk does not give any more.
+      if (isProcessError(error)) throw error
+      // The file is unreadable.
       lost += 1
     }
   }
@@ -61,13 +61,13 @@ type Put = (key: Buffer, number: number, value: Buffer | undefined) => void
 
 async function salvageTable(path: string, put: Put): Promise<number> {
   const bytes = await readFile(path)
-  const blocks = (await listedBlocks(path, bytes.length)) ?? [...blocksInARow(bytes)]
+  const blocks = (await listedBlocks(path, bytes.length)) ?? [...scanBlocks(bytes)]
   let lost = blocks.length === 0 ? 1 : 0
   for (const { from, to } of blocks) {
     try {
-      if (!isSound(bytes, from, to)) throw new FieldError('its sum is wrong')
+      if (!hasValidCrc(bytes, from, to)) throw new FieldError('its sum is wrong')
       const content = bytes.subarray(from, to - TRAILER_BYTES)
-      readBlock(bytes[to - TRAILER_BYTES] === PACKED ? unsnap(content) : content, put)
+      readBlock(bytes[to - TRAILER_BYTES] === SNAPPY_COMPRESSED ? snappyDecompress(content) : content, put)
     } catch (error) {
       if (!(error instanceof FieldError)) throw error
       lost += 1
@@ -76,8 +76,8 @@ async function salvageTable(path: string, put: Put): Promise<number> {
   return lost
 }
 
-/** By the index of the table; undefined when that is damaged. */
-async function listedBlocks(path: string, size: number): Promise<readonly Block[] | undefined> {
+/** The blocks in the table's index, or undefined if the index is damaged. */
+async function listedBlocks(path: string, size: number): Promise<readonly BlockRange[] | undefined> {
   const file = await open(path)
   try {
     return await blocksOf(file, size)
@@ -89,8 +89,8 @@ async function listedBlocks(path: string, size: number): Promise<readonly Block[
   }
 }
 
-/** Without an index: each block ends where its sum is right, and the next one begins there. Ends at the first that is damaged. */
-function* blocksInARow(bytes: Buffer): Generator<Block, void, void> {
+/** Finds blocks without an index: a block ends where its checksum matches, and the next begins there. Stops at the first damaged block. */
+function* scanBlocks(bytes: Buffer): Generator<BlockRange, void, void> {
   const end = bytes.length - FOOTER_BYTES
   for (let from = 0; from < end; ) {
     let sum = 0
@@ -98,23 +98,26 @@ function* blocksInARow(bytes: Buffer): Generator<Block, void, void> {
     do {
       sum = crc32c(bytes, typeAt, typeAt + 1, sum)
       typeAt += 1
-    } while (typeAt + 4 <= end && masked(sum) !== bytes.readUInt32LE(typeAt))
+    } while (typeAt + 4 <= end && maskCrc(sum) !== bytes.readUInt32LE(typeAt))
     if (typeAt + 4 > end) return
     yield { from, to: typeAt + 4 }
     from = typeAt + 4
   }
 }
 
-/** Entries are: bytes shared with the key before, bytes that follow, length of the value; then both. Behind them stand offsets, and their number. */
+/**
+ * Each entry is: shared key bytes, unshared key bytes and value length, followed by the unshared bytes and the value. The restart offsets
+ * and their count follow the entries.
+ */
 function readBlock(block: Buffer, put: Put): void {
   const end = block.length - 4 - 4 * block.readUInt32LE(block.length - 4)
   const fields = new FieldReader(block)
   let key = Buffer.alloc(0)
   while (fields.at < end) {
-    const shared = fields.number()
-    const rest = fields.number()
-    const valueBytes = fields.number()
-    key = Buffer.concat([key.subarray(0, shared), fields.take(rest)])
+    const shared = fields.varint()
+    const unshared = fields.varint()
+    const valueBytes = fields.varint()
+    key = Buffer.concat([key.subarray(0, shared), fields.take(unshared)])
     const value = fields.take(valueBytes)
     const at = key.length - SUFFIX_BYTES
     if (at < 0) continue
@@ -129,7 +132,7 @@ function salvageJournal(bytes: Buffer, put: Put): number {
     for (const batch of records) readBatch(batch, put)
     if (damagedAt === undefined) break
     lost += 1
-    from = recordBehind(bytes, damagedAt)
+    from = findNextRecord(bytes, damagedAt)
   }
   return lost
 }

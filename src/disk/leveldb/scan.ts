@@ -1,42 +1,41 @@
 /**
- * Every row of a LevelDB in the order of keys, read from its tables.
+ * Merges the tables of a LevelDB and any newer rows into one scan in key order.
  *
- * Owns: merging them, and laying newer rows over them. A start reads all rows once, and LevelDB's own way to hand out a row costs more than
- * building a node of it. Leaves to others: taking tables apart (`run.ts`), which rows are in no table (`read.ts`).
+ * Startup reads every row, and LevelDB's own iterator costs more per row than building the node does.
  */
 import { DELETED, RowBlock, type RowsVisitor } from '../../store/saving/row-block.ts'
 import type { Row } from '../../store/saving/rows.ts'
-import type { Pace } from '../files.ts'
-import { Run, type TableFile } from './run.ts'
+import type { Throttle } from '../files.ts'
+import { SortedRun, type TableFile } from './sorted-run.ts'
 
 export interface ScanOptions {
-  /** Rows that were written after all that the tables hold, in that order. */
+  /** Rows that were written after everything in the tables, oldest first. */
   readonly newer?: readonly Row[]
-  readonly pace?: Pace | undefined
+  readonly throttle?: Throttle | undefined
 }
 
 /**
- * Reads all rows. `take` sees no deletions.
+ * Reads all rows. Deletions are not passed to `take`.
  *
- * @param runs the tables of each run, whose keys follow each other.
- * @throws FieldError when a table is not what was written; what the system says when one cannot be read.
+ * @param runs The tables of each sorted run, in key order.
+ * @throws FieldError if a table is corrupt; a system error if a table cannot be read.
  */
 export async function scanTables(
   runs: readonly (readonly TableFile[])[],
   take: RowsVisitor,
-  { newer = [], pace }: ScanOptions = {},
+  { newer = [], throttle }: ScanOptions = {},
 ): Promise<void> {
-  const all = runs.map((tables) => new Run(tables, pace))
+  const all = runs.map((tables) => new SortedRun(tables, throttle))
   try {
-    const open = newer.length === 0 ? [] : [new Cursor(RowBlock.of(newer))]
-    for (const run of all) if (await begins(run)) open.push(new Cursor(run.rows, run))
-    open.sort((a, b) => (isBefore(a, b) ? -1 : 1))
+    const cursors = newer.length === 0 ? [] : [new MergeCursor(RowBlock.of(newer))]
+    for (const run of all) if (await advance(run)) cursors.push(new MergeCursor(run.rows, run))
+    cursors.sort((a, b) => (isBefore(a, b) ? -1 : 1))
     const last = new LastKey()
-    while (open.length > 0) {
-      takeRows(open, last, take)
-      const { run } = open[0] as Cursor
-      if (run !== undefined && (await begins(run))) moveBack(open)
-      else open.shift()
+    while (cursors.length > 0) {
+      takeRows(cursors, last, take)
+      const { run } = cursors[0] as MergeCursor
+      if (run !== undefined && (await advance(run))) reinsertFirst(cursors)
+      else cursors.shift()
     }
   } finally {
     await Promise.all(all.map((run) => run.close()))
@@ -44,73 +43,78 @@ export async function scanTables(
 }
 
 /**
- * Takes rows until the first cursor has no more at hand.
+ * Passes rows to `take` until the first cursor has no more loaded rows.
  *
- * @param open in the order of their next rows.
+ * @param cursors Sorted by their next rows.
  */
-function takeRows(open: Cursor[], last: LastKey, take: RowsVisitor): void {
+function takeRows(cursors: MergeCursor[], last: LastKey, take: RowsVisitor): void {
   for (;;) {
-    const first = open[0] as Cursor
+    const first = cursors[0] as MergeCursor
     const { rows, at } = first
-    // Of a key the newest row counts, and comes first.
-    const isLive = rows.valueTo[at] !== DELETED && !last.is(rows, at)
-    first.at = isLive ? endOfStretch(first, open.at(1)) : at + 1
-    last.note(rows, first.at - 1)
+    // The newest row of a key comes first, and hides the older ones.
+    const isLive = rows.valueTo[at] !== DELETED && !last.equals(rows, at)
+    first.at = isLive ? endOfBatch(first, cursors.at(1)) : at + 1
+    last.set(rows, first.at - 1)
     if (isLive) take(rows, at, first.at)
     if (first.at === rows.count) {
       first.at = 0
       if (first.run?.nextBlock() !== true) return
     }
-    moveBack(open)
+    reinsertFirst(cursors)
   }
 }
 
-/** The next row of a run, or of the newer rows. */
-class Cursor {
+/** A position in a run, or in the newer rows. */
+class MergeCursor {
   readonly rows: RowBlock
-  readonly run: Run | undefined
+  readonly run: SortedRun | undefined
   at = 0
 
-  constructor(rows: RowBlock, run?: Run) {
+  constructor(rows: RowBlock, run?: SortedRun) {
     this.rows = rows
     this.run = run
   }
 
-  get number(): number {
-    return this.run?.numberOf(this.at) ?? Number.POSITIVE_INFINITY
+  get sequence(): number {
+    return this.run?.sequenceOf(this.at) ?? Number.POSITIVE_INFINITY
   }
 }
 
-/** How far the rows from a cursor on can be taken together: most come from one table for a long time. */
-function endOfStretch({ rows, at }: Cursor, rival: Cursor | undefined): number {
+/** The end of the consecutive rows that can be taken from this cursor at once. Long stretches usually come from one table. */
+function endOfBatch({ rows, at }: MergeCursor, nextCursor: MergeCursor | undefined): number {
   let end = at + 1
   while (end < rows.count && rows.valueTo[end] !== DELETED) {
-    if (rival !== undefined && compareKeys(rows, end, rival) >= 0) break
+    if (nextCursor !== undefined && compareKeys(rows, end, nextCursor) >= 0) break
     end += 1
   }
   return end
 }
 
-async function begins(run: Run): Promise<boolean> {
+async function advance(run: SortedRun): Promise<boolean> {
   while (await run.load()) if (run.nextBlock()) return true
   return false
 }
 
-/** Puts the first cursor, which has gone on, in its place among the others. */
-function moveBack(open: Cursor[]): void {
-  const moved = open[0] as Cursor
+/** Moves the first cursor, which has advanced, to its sorted position. */
+function reinsertFirst(cursors: MergeCursor[]): void {
+  const moved = cursors[0] as MergeCursor
   let at = 0
-  for (; at + 1 < open.length && isBefore(open[at + 1] as Cursor, moved); at += 1) open[at] = open[at + 1] as Cursor
-  open[at] = moved
+  for (; at + 1 < cursors.length && isBefore(cursors[at + 1] as MergeCursor, moved); at += 1)
+    cursors[at] = cursors[at + 1] as MergeCursor
+  cursors[at] = moved
 }
 
-function isBefore(a: Cursor, b: Cursor): boolean {
+function isBefore(a: MergeCursor, b: MergeCursor): boolean {
   const order = compareKeys(a.rows, a.at, b)
-  return order === 0 ? a.number > b.number : order < 0
+  return order === 0 ? a.sequence > b.sequence : order < 0
 }
 
-/** By hand, because a call of `Buffer.compare` for every row would cost more. */
-function compareKeys({ keys, keyFrom, keyTo }: RowBlock, at: number, { rows: other, at: otherAt }: Cursor): number {
+/** Compares in JavaScript, because calling `Buffer.compare` for every row would cost more. */
+function compareKeys(
+  { keys, keyFrom, keyTo }: RowBlock,
+  at: number,
+  { rows: other, at: otherAt }: MergeCursor,
+): number {
   const from = keyFrom[at] as number
   const otherFrom = other.keyFrom[otherAt] as number
   const length = (keyTo[at] as number) - from
@@ -122,20 +126,20 @@ function compareKeys({ keys, keyFrom, keyTo }: RowBlock, at: number, { rows: oth
   return length - otherLength
 }
 
-/** The key of the row that came last. */
+/** Holds the key of the previous row. */
 class LastKey {
   #key = Buffer.alloc(1024)
   #length = -1
 
-  is({ keys, keyFrom, keyTo }: RowBlock, at: number): boolean {
+  equals({ keys, keyFrom, keyTo }: RowBlock, at: number): boolean {
     const from = keyFrom[at] as number
     if ((keyTo[at] as number) - from !== this.#length) return false
-    // Neighbours differ at their ends.
+    // Compare from the end, where adjacent keys usually differ.
     for (let byte = this.#length - 1; byte >= 0; byte -= 1) if (keys[from + byte] !== this.#key[byte]) return false
     return true
   }
 
-  note({ keys, keyFrom, keyTo }: RowBlock, at: number): void {
+  set({ keys, keyFrom, keyTo }: RowBlock, at: number): void {
     const from = keyFrom[at] as number
     const length = (keyTo[at] as number) - from
     if (length > this.#key.length) this.#key = Buffer.alloc(2 * length)

@@ -1,34 +1,32 @@
 /**
- * LevelDB's tables: blocks one after the other, each with a sum of its own, and a footer that leads to the block which lists them.
+ * Reads LevelDB's table files in chunks and verifies every block checksum, which LevelDB itself does not do.
  *
- * Owns: reading a table piece by piece and checking every sum; LevelDB checks none of them. Leaves to others: which tables there are
- * (`manifest.ts`), when to look (`verify.ts`).
- *
- * Behind each block stand its type (u8, 1: packed) and the masked CRC-32C of block and type (u32).
+ * A table is a sequence of blocks, and a footer that points to the index block. Each block is followed by its type (u8, 1 for Snappy) and
+ * the masked CRC-32C of block and type (u32).
  */
 import { type FileHandle, open } from 'node:fs/promises'
-import { crc32c, masked } from './crc32c.ts'
+import { crc32c, maskCrc } from './crc32c.ts'
 import { FieldError, FieldReader } from './fields.ts'
-import { unsnap } from './snappy.ts'
+import { snappyDecompress } from './snappy.ts'
 
 export const FOOTER_BYTES = 48
 const MAGIC = Buffer.from('57fb808b247547db', 'hex')
 export const TRAILER_BYTES = 5
-export const PACKED = 1
-/** Blocks are some 4 KiB, so many are read at once. Summing up so much takes a millisecond. */
-const PIECE_BYTES = 1024 * 1024
+export const SNAPPY_COMPRESSED = 1
+/** Blocks are about 4 KiB, so many are read at once. Checksumming this much takes a millisecond. */
+const CHUNK_BYTES = 1024 * 1024
 
-export interface Block {
+export interface BlockRange {
   readonly from: number
-  /** Behind the trailer. */
+  /** The end offset, including the trailer. */
   readonly to: number
 }
 
 /**
- * Reads a whole table and checks it.
+ * Reads a whole table and verifies it.
  *
- * @param size what the MANIFEST says.
- * @returns what is wrong with it, or undefined. Rejects when the file cannot be read.
+ * @param size The size according to the MANIFEST.
+ * @returns a description of the damage, or undefined. Rejects if the file cannot be read.
  */
 export async function checkTable(path: string, size: number): Promise<string | undefined> {
   const file = await open(path)
@@ -36,13 +34,13 @@ export async function checkTable(path: string, size: number): Promise<string | u
     const found = (await file.stat()).size
     if (found !== size) return `it has ${found} bytes, and had ${size}`
     if (size < FOOTER_BYTES) return 'it is no table'
-    const room = Buffer.allocUnsafeSlow(Math.min(size, PIECE_BYTES))
-    for (const blocks of piecesOf(await blocksOf(file, size))) {
-      const { from } = blocks[0] as Block
-      const { to } = blocks[blocks.length - 1] as Block
-      const bytes = await read(file, from, to, room)
-      const wrong = blocks.find((block) => !isSound(bytes, block.from - from, block.to - from))
-      if (wrong !== undefined) return `the block at byte ${wrong.from} is not what was written`
+    const scratch = Buffer.allocUnsafeSlow(Math.min(size, CHUNK_BYTES))
+    for (const blocks of groupIntoChunks(await blocksOf(file, size))) {
+      const { from } = blocks[0] as BlockRange
+      const { to } = blocks[blocks.length - 1] as BlockRange
+      const bytes = await readRange(file, from, to, scratch)
+      const corrupt = blocks.find((block) => !hasValidCrc(bytes, block.from - from, block.to - from))
+      if (corrupt !== undefined) return `the block at byte ${corrupt.from} is not what was written`
     }
     return undefined
   } catch (error) {
@@ -53,86 +51,93 @@ export async function checkTable(path: string, size: number): Promise<string | u
   }
 }
 
-/** Every block of a table in the order of the file. No byte in front of the footer lies outside. */
-export async function blocksOf(file: FileHandle, size: number): Promise<readonly Block[]> {
-  const { data, others } = await partsOf(file, size)
+/** All blocks of a table in file order. Together they cover every byte before the footer. */
+export async function blocksOf(file: FileHandle, size: number): Promise<readonly BlockRange[]> {
+  const { data, others } = await readBlockLayout(file, size)
   return [...data, ...others]
 }
 
-/** The blocks that hold rows, in the order of their keys, and those behind them. */
-export async function partsOf(
+/** The data blocks in key order, and the other blocks that follow them. */
+export async function readBlockLayout(
   file: FileHandle,
   size: number,
-): Promise<{ readonly data: readonly Block[]; readonly others: readonly Block[] }> {
+): Promise<{ readonly data: readonly BlockRange[]; readonly others: readonly BlockRange[] }> {
   const end = size - FOOTER_BYTES
-  const footer = await read(file, end, size)
+  const footer = await readRange(file, end, size)
   if (!footer.subarray(-MAGIC.length).equals(MAGIC)) throw new FieldError('it is no table')
   const fields = new FieldReader(footer)
-  const meta = blockOf(fields)
-  const index = blockOf(fields)
+  const meta = readBlockHandle(fields)
+  const index = readBlockHandle(fields)
   if (meta.to !== index.from || index.to !== end) throw new FieldError('its footer is not what was written')
-  const bytes = await read(file, index.from, index.to)
-  if (!isSound(bytes, 0, bytes.length)) throw new FieldError('its index is not what was written')
-  const data = listed(bytes)
+  const bytes = await readRange(file, index.from, index.to)
+  if (!hasValidCrc(bytes, 0, bytes.length)) throw new FieldError('its index is not what was written')
+  const data = parseIndex(bytes)
   let next = 0
   for (const { from, to } of data) {
     if (from !== next) throw new FieldError('its index has a hole')
     next = to
   }
-  // Nothing, or one more block: a filter, which muster does not use.
+  // There may be one more block: a filter, which muster does not use.
   const rest = next === meta.from ? [] : [{ from: next, to: meta.from }]
   return { data, others: [...rest, meta] }
 }
 
-/** Where a block is: offset and size without the trailer. */
-function blockOf(fields: FieldReader): Block {
-  const from = fields.number()
-  return { from, to: from + fields.number() + TRAILER_BYTES }
+/** Reads a block handle: the offset, and the size without the trailer. */
+function readBlockHandle(fields: FieldReader): BlockRange {
+  const from = fields.varint()
+  return { from, to: from + fields.varint() + TRAILER_BYTES }
 }
 
-/** The blocks that an index lists. Its entries are key (shared part, rest) and place; behind them stand offsets, and their number. */
-function listed(index: Buffer): readonly Block[] {
+/**
+ * The blocks that an index lists. Each entry is a prefix-compressed key and a block handle. The restart offsets and their count follow the
+ * entries.
+ */
+function parseIndex(index: Buffer): readonly BlockRange[] {
   const content = index.subarray(0, -TRAILER_BYTES)
-  const bytes = index[content.length] === PACKED ? unsnap(content) : content
+  const bytes = index[content.length] === SNAPPY_COMPRESSED ? snappyDecompress(content) : content
   const end = bytes.length - 4 - 4 * bytes.readUInt32LE(bytes.length - 4)
   const fields = new FieldReader(bytes)
-  const blocks: Block[] = []
+  const blocks: BlockRange[] = []
   while (fields.at < end) {
-    fields.number()
-    const keyBytes = fields.number()
-    const placeBytes = fields.number()
+    fields.varint()
+    const keyBytes = fields.varint()
+    const handleBytes = fields.varint()
     fields.skip(keyBytes)
-    const placeEnd = fields.at + placeBytes
-    blocks.push(blockOf(fields))
-    if (fields.at !== placeEnd) throw new FieldError('its index is not what was written')
+    const handleEnd = fields.at + handleBytes
+    blocks.push(readBlockHandle(fields))
+    if (fields.at !== handleEnd) throw new FieldError('its index is not what was written')
   }
   return blocks
 }
 
-/** Blocks that are read at once. */
-export function* piecesOf(blocks: readonly Block[], bytesMax = PIECE_BYTES): Generator<readonly Block[], void, void> {
-  let piece: Block[] = []
+/** Groups blocks into chunks that are each read at once. */
+export function* groupIntoChunks(
+  blocks: readonly BlockRange[],
+  bytesMax = CHUNK_BYTES,
+): Generator<readonly BlockRange[], void, void> {
+  let chunk: BlockRange[] = []
   for (const block of blocks) {
-    const { from } = piece[0] ?? block
-    if (piece.length > 0 && block.to - from > bytesMax) {
-      yield piece
-      piece = []
+    const { from } = chunk[0] ?? block
+    if (chunk.length > 0 && block.to - from > bytesMax) {
+      yield chunk
+      chunk = []
     }
-    piece.push(block)
+    chunk.push(block)
   }
-  if (piece.length > 0) yield piece
+  if (chunk.length > 0) yield chunk
 }
 
-export function isSound(bytes: Buffer, from: number, to: number): boolean {
+export function hasValidCrc(bytes: Buffer, from: number, to: number): boolean {
   const sumAt = to - 4
-  return sumAt > from && masked(crc32c(bytes, from, sumAt)) === bytes.readUInt32LE(sumAt)
+  return sumAt > from && maskCrc(crc32c(bytes, from, sumAt)) === bytes.readUInt32LE(sumAt)
 }
 
-/** @param room is used for the bytes where they fit in, and costs less than a new buffer. */
-export async function read(file: FileHandle, from: number, to: number, room?: Buffer): Promise<Buffer> {
+/** @param scratch Used instead of a new buffer if it is large enough. */
+export async function readRange(file: FileHandle, from: number, to: number, scratch?: Buffer): Promise<Buffer> {
   const length = to - from
   if (length <= 0) throw new FieldError('its footer is not what was written')
-  const bytes = room !== undefined && length <= room.length ? room.subarray(0, length) : Buffer.allocUnsafeSlow(length)
+  const bytes =
+    scratch !== undefined && length <= scratch.length ? scratch.subarray(0, length) : Buffer.allocUnsafeSlow(length)
   const { bytesRead } = await file.read(bytes, 0, bytes.length, from)
   if (bytesRead < bytes.length) throw new FieldError('it is cut short')
   return bytes

@@ -1,185 +1,193 @@
 /**
- * The files of a closed LevelDB: which of them count, and whether they are what was written.
+ * Finds the live files of a closed LevelDB, verifies them, and lists the repairs needed before it is opened. Modifies nothing.
  *
- * Owns: reading them all, and what is to be mended first. LevelDB itself drops records of a journal that are damaged, takes what a
- * damaged block says for true, and founds a new database where `CURRENT` is missing, deleting every table. Changes nothing. Leaves to
- * others: the formats (the files beside this one), the lock, mending (`../formats/repair.ts`), whether the last writes are there.
+ * LevelDB itself drops damaged journal records and trusts damaged blocks. If `CURRENT` is missing, it creates a new database and deletes
+ * every table. `../formats/repair.ts` applies the repairs. This module cannot detect whether the last writes are missing.
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ANY_KEY, dataDamaged, fileUnreadable, isDamage, LAST_WRITES } from '../errors.ts'
-import { compareRows } from './block.ts'
+import { ANY_KEY_LOST, dataDamaged, fileUnreadable, isDamage, LAST_WRITES_LOST } from '../errors.ts'
+import { compareInternalKeys } from './block.ts'
 import { FieldError } from './fields.ts'
 import { findGap } from './journals.ts'
-import { type LogFile, readLogFile } from './log-file.ts'
-import { type Manifest, readManifest, type TablePlace } from './manifest.ts'
-import type { TableFile } from './run.ts'
+import { type LevelLogFile, readLogFile } from './log-file.ts'
+import { type Manifest, readManifest, type TablePosition } from './manifest.ts'
+import type { TableFile } from './sorted-run.ts'
 import { checkTable } from './table.ts'
 
 export const MANIFEST = /^MANIFEST-\d+$/
 const JOURNAL = /^\d+\.log$/
 const TABLE = /^\d+\.(ldb|sst)$/
-/** Names the MANIFEST that counts. */
+/** The file that names the current MANIFEST. */
 export const CURRENT = 'CURRENT'
 
-/** What to do before LevelDB opens the files. It does not cope with these by itself. */
-export type Mending =
-  /** `CURRENT` is missing or damaged, and one MANIFEST alone fits the other files. */
-  | { readonly kind: 'name'; readonly manifest: string }
+/** A repair to make before LevelDB opens the files, because LevelDB cannot handle the problem itself. */
+export type DbRepair =
+  /** `CURRENT` is missing or damaged, and exactly one MANIFEST matches the other files. */
+  | { readonly kind: 'writeCurrent'; readonly manifest: string }
   /** A crash tore the last record of the MANIFEST. */
-  | { readonly kind: 'cut'; readonly manifest: string; readonly at: number }
-  /** The database was being founded when the process ended, and nothing was ever written to it. */
-  | { readonly kind: 'forget' }
+  | { readonly kind: 'truncateManifest'; readonly manifest: string; readonly at: number }
+  /** The process ended while the database was being created, and nothing was ever written to it. */
+  | { readonly kind: 'deleteCurrent' }
 
 export interface CheckedFiles {
   /** There is no database yet. */
   readonly isNew: boolean
-  readonly mendings: readonly Mending[]
+  readonly repairs: readonly DbRepair[]
 }
 
-/** Where the files are. */
-export interface Place {
+/** The location of a LevelDB. */
+export interface DbLocation {
   readonly directory: string
-  /** In `directory`. */
+  /** Relative to `directory`. */
   readonly folder: string
 }
 
 /**
- * Reads everything that LevelDB would go by.
+ * Verifies every file that LevelDB would read.
  *
- * @param mayLackEnds see `JournalRules`.
+ * @param allowTornEnd See `JournalRules`.
  * @throws StoreError MUSTER_DATA_DAMAGED with the file; MUSTER_DATA_DIR_UNUSABLE.
  */
-export async function checkFiles(place: Place, mayLackEnds: boolean): Promise<CheckedFiles> {
-  const names = await namesIn(place)
+export async function checkFiles(location: DbLocation, allowTornEnd: boolean): Promise<CheckedFiles> {
+  const names = await namesIn(location)
   const manifests = names.filter((name) => MANIFEST.test(name))
-  const current = await readCurrent(place, names)
+  const current = await readCurrent(location, names)
   const isNamed = current !== undefined && manifests.includes(current)
   if (
     !names.some((name) => TABLE.test(name)) &&
     (await areEmpty(
-      place,
+      location,
       names.filter((name) => JOURNAL.test(name)),
     ))
   ) {
-    const isFounded = isNamed && (await readsWell(place, current))
-    if (!isFounded) return { isNew: true, mendings: names.includes(CURRENT) ? [{ kind: 'forget' }] : [] }
+    const isInitialized = isNamed && (await isManifestReadable(location, current))
+    if (!isInitialized) return { isNew: true, repairs: names.includes(CURRENT) ? [{ kind: 'deleteCurrent' }] : [] }
   }
-  if (isNamed) return { isNew: false, mendings: await checkFrom(place, current, names, mayLackEnds) }
+  if (isNamed) return { isNew: false, repairs: await checkFrom(location, current, names, allowTornEnd) }
 
-  const fits: (readonly Mending[])[] = []
+  const candidates: (readonly DbRepair[])[] = []
   for (const manifest of manifests) {
     try {
-      fits.push([{ kind: 'name', manifest }, ...(await checkFrom(place, manifest, names, mayLackEnds))])
+      candidates.push([
+        { kind: 'writeCurrent', manifest },
+        ...(await checkFrom(location, manifest, names, allowTornEnd)),
+      ])
     } catch (error) {
       if (!isDamage(error)) throw error
     }
   }
-  const [mendings] = fits
-  if (mendings !== undefined && fits.length === 1) return { isNew: false, mendings }
-  if (current !== undefined) throw damaged(place, current, 'it is missing, and no other can stand in for it', ANY_KEY)
+  const [repairs] = candidates
+  if (repairs !== undefined && candidates.length === 1) return { isNew: false, repairs }
+  if (current !== undefined)
+    throw damagedError(location, current, 'it is missing, and no other can stand in for it', ANY_KEY_LOST)
   const which = manifests.length === 0 ? 'there is no MANIFEST' : 'no single MANIFEST fits the other files'
   const what = names.includes(CURRENT) ? 'it names no file' : 'it is missing'
-  throw damaged(place, CURRENT, `${what}, and ${which}`, ANY_KEY)
+  throw damagedError(location, CURRENT, `${what}, and ${which}`, ANY_KEY_LOST)
 }
 
-/** The names that a database needs, and those of tables and journals that it does not. */
+/** The names of the files that a database needs, and of its obsolete tables and journals. */
 export async function filesOf(
-  place: Place,
+  location: DbLocation,
 ): Promise<{ readonly manifest: Manifest; readonly needed: readonly string[]; readonly others: readonly string[] }> {
-  const names = await namesIn(place)
-  const current = await readCurrent(place, names)
-  if (current === undefined) throw damaged(place, CURRENT, 'it is missing, or names no file', ANY_KEY)
-  const { manifest } = await readManifestFile(place, current)
+  const names = await namesIn(location)
+  const current = await readCurrent(location, names)
+  if (current === undefined) throw damagedError(location, CURRENT, 'it is missing, or names no file', ANY_KEY_LOST)
+  const { manifest } = await readManifestFile(location, current)
   const journals = names.filter((name) => JOURNAL.test(name) && numberOf(name) >= manifest.logNumber)
   const needed = new Set([CURRENT, current, ...tablesOf(manifest, names).keys(), ...journals])
   const others = names.filter((name) => (TABLE.test(name) || JOURNAL.test(name)) && !needed.has(name))
   return { manifest, needed: [...needed], others }
 }
 
-/** The tables of a MANIFEST as runs: the keys of one table follow those of the one before. */
-export function runsOf(place: Place, manifest: Manifest, names: readonly string[]): readonly (readonly TableFile[])[] {
+/** Groups the tables of a MANIFEST into sorted runs: one for each level 0 table, and one for each deeper level. */
+export function runsOf(
+  location: DbLocation,
+  manifest: Manifest,
+  names: readonly string[],
+): readonly (readonly TableFile[])[] {
   const files = [...tablesOf(manifest, names)].map(([name, size]) => {
-    const { level, least } = manifest.places.get(numberOf(name)) as TablePlace
-    return { path: pathOf(place, name), size, level, least }
+    const { level, smallestKey } = manifest.positions.get(numberOf(name)) as TablePosition
+    return { path: pathOf(location, name), size, level, least: smallestKey }
   })
-  // All begin with other keys but for versions of one key, the newest of which comes first.
-  files.sort((a, b) => compareRows(a.least, b.least))
+  // Smallest keys are distinct, except for versions of one key, of which the newest sorts first.
+  files.sort((a, b) => compareInternalKeys(a.least, b.least))
   return [...Map.groupBy(files, (file) => (file.level === 0 ? file : file.level)).values()]
 }
 
 /** The journals that a MANIFEST still needs, in their order. */
 export async function readJournals(
-  place: Place,
+  location: DbLocation,
   { logNumber }: Manifest,
   names: readonly string[],
-): Promise<readonly (LogFile & { readonly name: string })[]> {
+): Promise<readonly (LevelLogFile & { readonly name: string })[]> {
   const journals = names.filter((each) => JOURNAL.test(each) && numberOf(each) >= logNumber)
-  const read: (LogFile & { readonly name: string })[] = []
+  const read: (LevelLogFile & { readonly name: string })[] = []
   for (const name of journals.sort((a, b) => numberOf(a) - numberOf(b))) {
-    read.push({ name, ...readLogFile(await readWhole(place, name)) })
+    read.push({ name, ...readLogFile(await readWhole(location, name)) })
   }
   return read
 }
 
-/** Everything that one MANIFEST leads to. */
+/** Verifies one MANIFEST and all files that it refers to. */
 async function checkFrom(
-  place: Place,
+  location: DbLocation,
   name: string,
   names: readonly string[],
-  mayLackEnds: boolean,
-): Promise<readonly Mending[]> {
-  const { manifest, tornAt } = await readManifestFile(place, name)
-  for (const [table, size] of tablesOf(manifest, names)) await checkTableFile(place, table, size)
-  const read = await readJournals(place, manifest, names)
-  // LevelDB makes the journal first, and names it in the MANIFEST then.
+  allowTornEnd: boolean,
+): Promise<readonly DbRepair[]> {
+  const { manifest, tornAt } = await readManifestFile(location, name)
+  for (const [table, size] of tablesOf(manifest, names)) await checkTableFile(location, table, size)
+  const read = await readJournals(location, manifest, names)
+  // LevelDB creates a journal before it names it in the MANIFEST.
   const first = fileName(manifest.logNumber, 'log')
-  if (manifest.logNumber > 0 && read[0]?.name !== first) throw damaged(place, first, 'it is missing', LAST_WRITES)
-  const gap = findGap(read, { lastSequence: manifest.lastSequence, mayLackEnds })
-  if (gap !== undefined) throw damaged(place, gap.name, gap.what, LAST_WRITES)
-  return tornAt === undefined ? [] : [{ kind: 'cut', manifest: name, at: tornAt }]
+  if (manifest.logNumber > 0 && read[0]?.name !== first)
+    throw damagedError(location, first, 'it is missing', LAST_WRITES_LOST)
+  const gap = findGap(read, { lastSequence: manifest.lastSequence, allowTornEnd })
+  if (gap !== undefined) throw damagedError(location, gap.name, gap.what, LAST_WRITES_LOST)
+  return tornAt === undefined ? [] : [{ kind: 'truncateManifest', manifest: name, at: tornAt }]
 }
 
-/** @throws StoreError MUSTER_DATA_DAMAGED, also when the file is gone. */
-async function checkTableFile(place: Place, name: string, size: number): Promise<void> {
-  const wrong = await checkTable(pathOf(place, name), size).catch((error: unknown) => {
-    throw fileUnreadable(place.directory, join(place.folder, name), error)
+/** @throws StoreError MUSTER_DATA_DAMAGED, also if the file is missing. */
+async function checkTableFile(location: DbLocation, name: string, size: number): Promise<void> {
+  const problem = await checkTable(pathOf(location, name), size).catch((error: unknown) => {
+    throw fileUnreadable(location.directory, join(location.folder, name), error)
   })
-  if (wrong !== undefined) throw damaged(place, name, wrong, ANY_KEY)
+  if (problem !== undefined) throw damagedError(location, name, problem, ANY_KEY_LOST)
 }
 
 export async function readManifestFile(
-  place: Place,
+  location: DbLocation,
   name: string,
 ): Promise<{ readonly manifest: Manifest; readonly tornAt: number | undefined }> {
-  const { records, tornAt, damagedAt } = readLogFile(await readWhole(place, name))
+  const { records, tornAt, damagedAt } = readLogFile(await readWhole(location, name))
   if (damagedAt !== undefined) {
-    throw damaged(place, name, `the record at byte ${damagedAt} is not what was written`, ANY_KEY)
+    throw damagedError(location, name, `the record at byte ${damagedAt} is not what was written`, ANY_KEY_LOST)
   }
   try {
     return { manifest: readManifest(records), tornAt }
   } catch (error) {
-    if (error instanceof FieldError) throw damaged(place, name, error.message, ANY_KEY)
+    if (error instanceof FieldError) throw damagedError(location, name, error.message, ANY_KEY_LOST)
     throw error
   }
 }
 
-/** Files of the tables by name, also of those that are missing, with the sizes that the MANIFEST knows. */
+/** The size of each table in the MANIFEST by file name, including tables whose files are missing. */
 function tablesOf({ tables }: Manifest, names: readonly string[]): ReadonlyMap<string, number> {
-  const there = new Map(names.filter((name) => TABLE.test(name)).map((name) => [numberOf(name), name]))
-  return new Map([...tables].map(([number, size]) => [there.get(number) ?? fileName(number, 'ldb'), size]))
+  const existing = new Map(names.filter((name) => TABLE.test(name)).map((name) => [numberOf(name), name]))
+  return new Map([...tables].map(([number, size]) => [existing.get(number) ?? fileName(number, 'ldb'), size]))
 }
 
-/** The MANIFEST that counts; undefined when there is no `CURRENT`, or it names none. */
-export async function readCurrent(place: Place, names: readonly string[]): Promise<string | undefined> {
+/** The name of the current MANIFEST, or undefined if `CURRENT` is missing or invalid. */
+export async function readCurrent(location: DbLocation, names: readonly string[]): Promise<string | undefined> {
   if (!names.includes(CURRENT)) return undefined
-  const text = (await readWhole(place, CURRENT)).toString('latin1')
+  const text = (await readWhole(location, CURRENT)).toString('latin1')
   const name = text.slice(0, -1)
   return text.endsWith('\n') && MANIFEST.test(name) ? name : undefined
 }
 
-async function readsWell(place: Place, manifest: string): Promise<boolean> {
-  return readManifestFile(place, manifest).then(
+async function isManifestReadable(location: DbLocation, manifest: string): Promise<boolean> {
+  return readManifestFile(location, manifest).then(
     () => true,
     (error: unknown) => {
       if (isDamage(error)) return false
@@ -188,28 +196,28 @@ async function readsWell(place: Place, manifest: string): Promise<boolean> {
   )
 }
 
-async function areEmpty(place: Place, names: readonly string[]): Promise<boolean> {
-  for (const name of names) if ((await readWhole(place, name)).length > 0) return false
+async function areEmpty(location: DbLocation, names: readonly string[]): Promise<boolean> {
+  for (const name of names) if ((await readWhole(location, name)).length > 0) return false
   return true
 }
 
-export async function namesIn(place: Place): Promise<readonly string[]> {
-  return readdir(pathOf(place, '')).catch((error: unknown) => {
-    throw fileUnreadable(place.directory, place.folder, error)
+export async function namesIn(location: DbLocation): Promise<readonly string[]> {
+  return readdir(pathOf(location, '')).catch((error: unknown) => {
+    throw fileUnreadable(location.directory, location.folder, error)
   })
 }
 
-async function readWhole(place: Place, name: string): Promise<Buffer> {
-  return readFile(pathOf(place, name)).catch((error: unknown) => {
-    throw fileUnreadable(place.directory, join(place.folder, name), error)
+async function readWhole(location: DbLocation, name: string): Promise<Buffer> {
+  return readFile(pathOf(location, name)).catch((error: unknown) => {
+    throw fileUnreadable(location.directory, join(location.folder, name), error)
   })
 }
 
-function damaged(place: Place, name: string, what: string, missing: string): Error {
-  return dataDamaged(place.directory, { file: join(place.folder, name), what, missing })
+function damagedError(location: DbLocation, name: string, what: string, missing: string): Error {
+  return dataDamaged(location.directory, { file: join(location.folder, name), what, missing })
 }
 
-function pathOf({ directory, folder }: Place, name: string): string {
+function pathOf({ directory, folder }: DbLocation, name: string): string {
   return join(directory, folder, name)
 }
 

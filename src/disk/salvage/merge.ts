@@ -1,10 +1,9 @@
 /**
- * A state made of what is left of a damaged one.
+ * Builds a state from the salvageable data of a damaged storage.
  *
- * Owns: which copy of a key is believed, and what stands in for what is missing. A key comes from its row, from a later event, or from an
- * entry that the lost row came of. Past events are left behind, since nobody could tell which are missing: a watcher that asks for them is
- * told that they are gone. Leaves to others: the files (`remains.ts`), later entries (`replay.ts`), founding a cluster with the state
- * (`server/recovery/salvage.ts`).
+ * A key comes from its row, from a later event, or from the log entry that produced its lost row. Past events are dropped, since it is
+ * unknown which are missing: a watcher that requests them is told that they were cleared. `replay.ts` applies the later entries, and
+ * `server/recovery/salvage.ts` bootstraps a cluster from the state.
  */
 import type { Entry } from '../../raft/types.ts'
 import { ByteWriter } from '../../store/bytes.ts'
@@ -17,46 +16,49 @@ import { captureNodes } from '../../store/saving/state-capture.ts'
 import { StateMachine } from '../../store/state-machine.ts'
 import { Children } from '../../store/tree/children.ts'
 import { makeDirectory, makeFile, type Node } from '../../store/tree/node.ts'
-import type { Remains } from './remains.ts'
-import { commandOf, type Replayed, replay } from './replay.ts'
+import { commandOf, type ReplayResult, replay } from './replay.ts'
+import type { SalvageableData } from './salvageable-data.ts'
 
-export interface Salvaged extends Replayed {
+export interface Salvaged extends ReplayResult {
   readonly store: StateMachine
-  /** Keys of the users in it. */
+  /** The number of client keys in the store. */
   readonly keys: number
 }
 
-/** @param wallMs now. An event tells only the wall time at which its key expires. */
-export function mergeRemains(remains: Remains, wallMs: number): Salvaged {
-  const marks = remains.marks ?? emptyStateMetadata()
-  const nodes = new Map(remains.nodes)
-  /** The index at which a path was last removed, as far as events tell. */
+/** @param wallMs The current time. It is needed because an event has only the wall-clock time at which its key expires. */
+export function mergeSalvageableData(data: SalvageableData, wallMs: number): Salvaged {
+  const marks = data.marks ?? emptyStateMetadata()
+  const nodes = new Map(data.nodes)
+  /** The index at which each path was last removed, according to the events. */
   const removals = new Map<string, number>()
-  for (const event of remains.events.toSorted((a, b) => a.index - b.index)) {
+  for (const event of data.events.toSorted((a, b) => a.index - b.index)) {
     const { key } = event.node
     if (isRemoval(event)) removals.set(key, event.index)
     else if (isNewer(event, nodes)) nodes.set(key, nodeOf(event, marks.stampMs - wallMs))
   }
   const reserved = [...nodes.values()].filter((node): node is Node => node?.key.startsWith('0/') === true)
-  for (const [path, node] of replayed(remains.entries, marks, rebuild(reserved, marks))) {
-    if (!nodes.has(path) && !pathsAbove(path, true).some((one) => removals.has(one))) nodes.set(path, node)
+  for (const [path, node] of keysFromEntries(data.entries, marks, rebuild(reserved, marks))) {
+    if (!nodes.has(path) && !ancestorPaths(path, true).some((one) => removals.has(one))) nodes.set(path, node)
   }
   const kept = [...nodes.values()]
     .filter((node) => node !== undefined)
     .filter((node) => !isRemoved(node, nodes, removals))
   const store = rebuild(kept, marks)
-  const later = replay(store, remains)
+  const later = replay(store, data)
   const all = nodesOf(store)
   const keys = all.filter(({ key, dir }) => !dir && key.startsWith('/')).length
-  const storeIndex = Math.max(store.storeIndex, ...[...remains.steps.values()].slice(-1).map(({ to }) => to))
+  const storeIndex = Math.max(store.storeIndex, ...[...data.steps.values()].slice(-1).map(({ to }) => to))
   return { ...later, keys, store: rebuild(all, { ...store.marks, storeIndex }) }
 }
 
-/** A guessed index may have been too high. No directory may look younger than what is in it, or that would pass for a leftover. */
+/**
+ * A guessed index may have been too high. No directory may be newer than its children, or they would be treated as leftovers of a removed
+ * directory.
+ */
 function nodesOf({ tree }: StateMachine): readonly Node[] {
   const nodes = new Map(captureNodes(tree)) as Map<string, Node>
   for (const { key, createdIndex } of [...nodes.values()]) {
-    for (const path of pathsAbove(key)) {
+    for (const path of ancestorPaths(key)) {
       const directory = nodes.get(path) as Node
       if (directory.createdIndex > createdIndex) nodes.set(path, { ...directory, createdIndex })
     }
@@ -64,8 +66,8 @@ function nodesOf({ tree }: StateMachine): readonly Node[] {
   return [...nodes.values()]
 }
 
-/** A row that says "deleted" has no index, and is believed. */
-function isNewer({ index, node }: Event, nodes: Remains['nodes']): boolean {
+/** A deletion row has no index, and takes precedence over any event. */
+function isNewer({ index, node }: Event, nodes: SalvageableData['nodes']): boolean {
   return !nodes.has(node.key) || index > (nodes.get(node.key)?.modifiedIndex ?? Number.POSITIVE_INFINITY)
 }
 
@@ -78,59 +80,63 @@ function nodeOf({ node }: Event, clockAheadMs: number): Node {
 }
 
 /**
- * The keys that the last applied entries leave in an empty store. Only writes count whose outcome does not depend on what was there before
- * these entries. Their indexes are not known, and become that of the state.
+ * Replays the last applied entries into an empty store, and returns the resulting keys. Only writes whose outcome does not depend on
+ * earlier state are used. Their indexes are unknown, so they get the state's store index.
  *
- * @param access has the last users, roles and tokens. A write that passes its fence there has passed it earlier too.
+ * @param access Holds the latest users, roles and tokens. A write that passes its fence there also passed it originally.
  */
-function replayed(entries: readonly Entry[], marks: StateMetadata, access: StateMachine): ReadonlyMap<string, Node> {
+function keysFromEntries(
+  entries: readonly Entry[],
+  marks: StateMetadata,
+  access: StateMachine,
+): ReadonlyMap<string, Node> {
   const to = entries.findIndex(({ index }) => index === marks.appliedIndex) + 1
-  // A hole may have held a delete.
+  // Start after the last gap, since a gap may have contained a delete.
   const from = entries.slice(0, to).findLastIndex((entry, at) => entry.index !== marks.appliedIndex - (to - 1 - at)) + 1
   const store = new StateMachine()
-  const unsure = new Set<string>()
+  const uncertain = new Set<string>()
   for (const entry of entries.slice(from, to)) {
     const command = commandOf(entry)
-    const isUnsure = command !== undefined && (dependsOnPast(command) || isFencedOff(access, command))
-    if (isUnsure) for (const { path } of keyChangesOf(command)) unsure.add(path)
-    else if (command?.kind === 'set') unsure.delete(command.path)
-    // Without access records this store checks no fence. It could not, since its indexes are not the real ones.
-    const isSkipped = isUnsure || ['create', 'auth', 'access'].includes(command?.kind ?? '')
+    const isUncertain = command !== undefined && (dependsOnPast(command) || isFencedOff(access, command))
+    if (isUncertain) for (const { path } of keyChangesOf(command)) uncertain.add(path)
+    else if (command?.kind === 'set') uncertain.delete(command.path)
+    // Without auth records this store checks no fences. It could not check them, since its indexes are not the real ones.
+    const isSkipped = isUncertain || ['create', 'auth', 'access'].includes(command?.kind ?? '')
     store.apply(entry, isSkipped ? undefined : command)
   }
   const nodes = new Map<string, Node>()
   for (const [path, node] of captureNodes(store.tree)) {
     if (node?.value === undefined || !path.startsWith('/')) continue
-    if (pathsAbove(path, true).some((one) => unsure.has(one))) continue
+    if (ancestorPaths(path, true).some((one) => uncertain.has(one))) continue
     nodes.set(path, makeFile(path, node.value, marks.storeIndex, marks.storeIndex, node.deadlineMs, node.expirationMs))
   }
   return nodes
 }
 
-/** A transaction may have failed over any key of it. */
+/** A transaction may have failed because of any of its keys. */
 function dependsOnPast(command: Command): boolean {
   return command.kind === 'transaction' || ('prevIndex' in command && command.prevIndex !== 0)
 }
 
-/** From the top down. The two roots have no rows: `/` of the keys, and `0` of what the cluster notes itself. */
-function pathsAbove(path: string, withItself = false): string[] {
+/** Ordered from the top down. The two roots have no rows and are left out: `/` for client keys, and `0` for the reserved subtree. */
+function ancestorPaths(path: string, includeSelf = false): string[] {
   const paths: string[] = []
   for (let end = path.indexOf('/', path.startsWith('/') ? 1 : 2); end !== -1; end = path.indexOf('/', end + 1)) {
     paths.push(path.slice(0, end))
   }
-  return withItself ? [...paths, path] : paths
+  return includeSelf ? [...paths, path] : paths
 }
 
-function isRemoved(node: Node, nodes: Remains['nodes'], removals: ReadonlyMap<string, number>): boolean {
-  return pathsAbove(node.key, true).some(
+function isRemoved(node: Node, nodes: SalvageableData['nodes'], removals: ReadonlyMap<string, number>): boolean {
+  return ancestorPaths(node.key, true).some(
     (path) => (removals.get(path) ?? -1) > node.modifiedIndex || (nodes.has(path) && nodes.get(path) === undefined),
   )
 }
 
-/** Directories that were lost are made anew around what was in them. Nothing can be looked back to. */
+/** Builds a store from the nodes, and recreates lost parent directories. The store has no event history. */
 function rebuild(nodes: readonly Node[], marks: StateMetadata): StateMachine {
   const byPath = new Map(nodes.map((node) => [node.key, node]))
-  for (const path of nodes.flatMap(({ key }) => pathsAbove(key))) {
+  for (const path of nodes.flatMap(({ key }) => ancestorPaths(key))) {
     if (!byPath.has(path)) byPath.set(path, makeDirectory(path, 0, 0, 0, new Children()))
   }
   const rebuilder = new Rebuilder({})

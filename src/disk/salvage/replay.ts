@@ -1,8 +1,8 @@
 /**
- * The entries after a checkpoint, applied although some of them, or some keys, are lost.
+ * Replays the entries after a checkpoint, even though some entries or keys are lost.
  *
- * Owns: giving each write the index and the outcome that it had, where the log has noted them (`replica/saving/index-steps.ts`), and naming
- * the keys for which that is not known. Leaves to others: the state to begin with, and making a new one of the result (`merge.ts`).
+ * Each write gets its original store index and outcome if the log recorded them (`replica/saving/index-steps.ts`). Keys for which they are
+ * unknown are reported as doubtful.
  */
 import { crc32 } from 'node:zlib'
 import { type Entry, EntryKind } from '../../raft/types.ts'
@@ -14,32 +14,36 @@ import { isFencedOff } from '../../store/commands/fence.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import { KeyWrites } from '../../store/writes/key-writes.ts'
-import type { Remains } from './remains.ts'
+import type { SalvageableData } from './salvageable-data.ts'
 
-export interface Replayed {
-  /** Entries that were applied. */
+export interface ReplayResult {
+  /** The number of entries that were applied. */
   readonly writes: number
-  /** Keys that intact entries wrote to, and that may not be what clients were told. Sorted. */
+  /** Keys that intact entries wrote, but whose state may differ from what was acknowledged to clients. Sorted. */
   readonly doubtful: readonly string[]
 }
 
-/** The store keeps no events of it. */
-export function replay(store: StateMachine, { entries, steps, hasAllNodes, facts }: Remains): Replayed {
+/** The store records no events for the replayed entries. */
+export function replay(store: StateMachine, { entries, steps, hasAllNodes, metadata }: SalvageableData): ReplayResult {
   const replayer = new Replayer(store, hasAllNodes)
   let writes = 0
   for (const entry of entries) {
     if (entry.index <= store.appliedIndex || (entry.kind !== EntryKind.noop && crc32(entry.data) !== entry.checksum))
       continue
     const step = steps.get(entry.index)
-    replayer.goTo(entry, step?.from ?? steps.get(entry.index - 1)?.to)
+    replayer.skipTo(entry, step?.from ?? steps.get(entry.index - 1)?.to)
     const isChange = entry.kind === EntryKind.membership
-    replayer.apply(entry, isChange ? commandOfChange(entry, store, facts.identity?.memberId) : commandOf(entry), step)
+    replayer.apply(
+      entry,
+      isChange ? commandOfChange(entry, store, metadata.identity?.memberId) : commandOf(entry),
+      step,
+    )
     writes += 1
   }
   return { writes, doubtful: [...replayer.doubtful].sort() }
 }
 
-/** Undefined: the entry holds none, or a damaged one. */
+/** Returns undefined if the entry has no command, or a damaged one. */
 export function commandOf({ kind, data, checksum }: Entry): Command | undefined {
   try {
     return kind === EntryKind.command && crc32(data) === checksum ? decodeCommand(data) : undefined
@@ -52,7 +56,7 @@ export function commandOf({ kind, data, checksum }: Entry): Command | undefined 
 class Replayer {
   readonly doubtful = new Set<string>()
   readonly #store: StateMachine
-  /** The keys that are right although something is lost. Undefined: nothing is lost so far. */
+  /** The keys that are known to be correct despite the losses. Undefined while nothing has been lost. */
   #certain: Set<string> | undefined
   #isIndexKnown = true
 
@@ -61,13 +65,13 @@ class Replayer {
     if (!hasAllNodes) this.#certain = new Set()
   }
 
-  /** @param storeIndex before that entry, if it is known. */
-  goTo({ index }: Entry, storeIndex: number | undefined): void {
+  /** @param storeIndex The store index before the entry, if it is known. */
+  skipTo({ index }: Entry, storeIndex: number | undefined): void {
     const { tree, appliedIndex } = this.#store
     const lost = index - appliedIndex - 1
     if (lost > 0) this.#certain = new Set()
     this.#isIndexKnown = storeIndex !== undefined || (this.#isIndexKnown && lost === 0)
-    // Most entries take one index.
+    // Assume that each lost entry consumed one index, as most do.
     tree.resumeAt(storeIndex ?? tree.storeIndex + lost)
   }
 
@@ -82,65 +86,65 @@ class Replayer {
     else {
       store.apply(entry, undefined)
       if (command.kind === 'expire') this.#expire(command.term === term, step)
-      else if (step === undefined) this.#guess(command)
-      else for (const change of keyChangesOf(command)) this.#enforce(change)
+      else if (step === undefined) this.#applyWithUnknownOutcome(command)
+      else for (const change of keyChangesOf(command)) this.#forceChange(change)
     }
     if (step !== undefined) store.tree.resumeAt(step.to)
   }
 
-  /** A lost entry may have renewed a key that is due now. */
-  #expire(isOfItsTerm: boolean, step: IndexStep | undefined): void {
+  /** A lost entry may have renewed a key that expires now. */
+  #expire(isSameTerm: boolean, step: IndexStep | undefined): void {
     const keys: string[] = []
-    if (isOfItsTerm) this.#writes(keys).expire(undefined)
+    if (isSameTerm) this.#writes(keys).expire(undefined)
     if (this.#certain === undefined || (step !== undefined && keys.length === step.to - step.from)) return
-    this.#doubt(keys.filter((key) => !this.#isCertain(key)))
+    this.#markDoubtful(keys.filter((key) => !this.#isCertain(key)))
   }
 
-  /** It is known to have succeeded, so it does again, whatever is missing. */
-  #enforce(change: KeyCommand): void {
+  /** Applies a change that is known to have succeeded, even if its preconditions now fail because data are missing. */
+  #forceChange(change: KeyCommand): void {
     const { tree } = this.#store
     const { path } = change
     const before = tree.storeIndex
     const keys: string[] = []
-    const make = (command: KeyCommand): boolean => {
+    const tryChange = (command: KeyCommand): boolean => {
       tree.resumeAt(before)
       return this.#writes(keys).change(command).ok
     }
-    const remove = (key: string): boolean => make({ kind: 'delete', path: key, dir: true, recursive: true })
+    const remove = (key: string): boolean => tryChange({ kind: 'delete', path: key, dir: true, recursive: true })
     if (!('value' in change)) remove(path)
     else if ('refresh' in change && change.refresh) {
-      if (!make(change)) {
-        make({ ...change, kind: 'update' })
+      if (!tryChange(change)) {
+        tryChange({ ...change, kind: 'update' })
         this.doubtful.add(path)
       }
-    } else if (!make(change) && !(change.kind === 'compareAndSwap' && make({ ...change, kind: 'update' }))) {
+    } else if (!tryChange(change) && !(change.kind === 'compareAndSwap' && tryChange({ ...change, kind: 'update' }))) {
       const obstacle = tree.walk(path).blocked ?? tree.find(path)
       const isQueue = 'inOrder' in change && change.inOrder && obstacle?.dir === true
       if (obstacle !== undefined && !isQueue) remove(obstacle.key)
-      make({ dir: false, inOrder: false, ...change, kind: 'create' })
+      tryChange({ dir: false, inOrder: false, ...change, kind: 'create' })
     }
     tree.resumeAt(before + 1)
-    this.#trust(keys)
+    this.#markCertain(keys)
   }
 
-  /** Its conditions are judged by what is left. */
-  #guess(command: Command): void {
+  /** Evaluates the command's conditions against the salvaged state. */
+  #applyWithUnknownOutcome(command: Command): void {
     const changes = keyChangesOf(command)
     // The fence may fail only because a record is lost.
-    if (isFencedOff(this.#store, command)) return this.#doubt(changes.map(({ path }) => path))
+    if (isFencedOff(this.#store, command)) return this.#markDoubtful(changes.map(({ path }) => path))
     const conditions = command.kind === 'transaction' ? command.conditions : []
     const isCertain =
-      changes.every((change) => this.#isForeseeable(change)) &&
+      changes.every((change) => this.#isPredictable(change)) &&
       conditions.every(({ path, unchangedSince }) => this.#isCertain(unchangedSince === undefined ? path : ''))
     const keys: string[] = []
     const writes = this.#writes(keys)
     const { ok } = command.kind === 'transaction' ? writes.transact(command) : writes.change(command as KeyCommand)
     const paths = changes.map(({ path }) => path)
-    if (isCertain && (ok || paths.every((path) => this.#isCertain(path)))) this.#trust(keys)
-    else this.#doubt([...paths, ...keys])
+    if (isCertain && (ok || paths.every((path) => this.#isCertain(path)))) this.#markCertain(keys)
+    else this.#markDoubtful([...paths, ...keys])
   }
 
-  #isForeseeable(change: KeyCommand): boolean {
+  #isPredictable(change: KeyCommand): boolean {
     if (change.kind === 'create' && change.inOrder) return this.#isIndexKnown
     return (change.kind === 'set' && !change.refresh) || this.#isCertain(change.path)
   }
@@ -149,16 +153,16 @@ class Replayer {
     return this.#certain?.has(key) ?? true
   }
 
-  #trust(keys: readonly string[]): void {
+  #markCertain(keys: readonly string[]): void {
     for (const key of keys) {
       this.doubtful.delete(key)
-      // Later conditions may name its index.
+      // Later conditions may compare the key's index, so that must be known too.
       if (this.#isIndexKnown) this.#certain?.add(key)
       else this.#certain?.delete(key)
     }
   }
 
-  #doubt(keys: readonly string[]): void {
+  #markDoubtful(keys: readonly string[]): void {
     this.#isIndexKnown = false
     for (const key of keys) {
       this.doubtful.add(key)
@@ -166,7 +170,7 @@ class Replayer {
     }
   }
 
-  /** @param changed gets the keys. */
+  /** @param changed Collects the changed keys. */
   #writes(changed: string[]): KeyWrites {
     const { tree, marks, clockMs, level } = this.#store
     return new KeyWrites(tree, marks.counters, clockMs, level, ({ node }) => void changed.push(node.key))

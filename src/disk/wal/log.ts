@@ -1,83 +1,83 @@
 /**
- * The write-ahead log: entries and facts, appended to segment files.
+ * The write-ahead log, which appends entries and log metadata to segment files.
  *
- * Owns: the order of records, when a segment ends, which segments the log still needs, and where long entries lie in them. Leaves to others:
- * the bytes (`record.ts`), reading at a start (`recover.ts`), deleting segments, which the history may need for longer (`../storage.ts`).
+ * It orders the records, rotates segments, and tracks which segments are still needed and where long entries are stored. The record format
+ * is in `record.ts`, and recovery in `recover.ts`. `../storage.ts` deletes segments, since the history may need them for longer.
  */
 import type { Entry, Index } from '../../raft/types.ts'
 import type { LogMetadata, LogMetadataChanges, LogWrite } from '../../replica/disk.ts'
 import type { Damage } from '../../store/errors.ts'
-import { emptyIfDamaged, LAST_WRITES } from '../errors.ts'
-import type { AppendFile, Files, Mark, Pace, Range } from '../files.ts'
-import { ENTRY_HEAD_BYTES } from './entries.ts'
+import { emptyIfDamaged, LAST_WRITES_LOST } from '../errors.ts'
+import type { AppendFile, ByteRange, Files, SyncMarkFile, Throttle } from '../files.ts'
+import { ENTRY_HEADER_BYTES } from './entries.ts'
 import { encodeRecord, readSegment, type SegmentName, segmentPath, segmentsIn, WAL_FOLDER } from './record.ts'
-import { holeIn, type RecoveredLog, type Segment, withChanges } from './recover.ts'
+import { findGap, type RecoveredLog, type WalSegment, withChanges } from './recover.ts'
 import { MARK_FILE } from './sync-mark.ts'
 
-/** A shorter value is copied into the history. Finding it in the log would cost more. */
-export const REFERRED_BYTES_MIN = 512
-/** Records up to this size are built in the same memory each time. */
-const ROOM_BYTES_MAX = 1024 * 1024
+/** Shorter values are copied into the history, because looking them up in the log would cost more. */
+export const REFERENCED_BYTES_MIN = 512
+/** Records up to this size are encoded into a reused buffer. */
+const SCRATCH_BYTES_MAX = 1024 * 1024
 const DONE = Promise.resolve()
 
-/** Where the data of an entry lie. */
-export interface EntryPlace extends Range {
+/** The location of an entry's data in the log. */
+export interface EntryLocation extends ByteRange {
   readonly segment: SegmentName
   readonly checksum: number
 }
 
 export interface LogParts {
   readonly files: Files
-  /** A segment ends with the record that reaches so many bytes. */
+  /** A new segment is started once the current one reaches this size. */
   readonly segmentBytes: number
   /** 32 random bits. */
   readonly salt: () => number
 }
 
-type Needed = Segment & { readonly places: Map<Index, EntryPlace> }
+type LiveSegment = WalSegment & { readonly locations: Map<Index, EntryLocation> }
 
 export class WriteAheadLog {
   readonly #parts: LogParts
-  readonly #room: Buffer
-  /** In order. The last is being written. */
-  #segments: Needed[]
-  #facts: LogMetadata
-  /** Changes that wait for a synced write. */
-  #waiting: LogMetadataChanges | undefined
+  readonly #scratch: Buffer
+  /** The segments that are still needed, in order. The last one is being written. */
+  #segments: LiveSegment[]
+  #metadata: LogMetadata
+  /** Metadata changes that will be written with the next synced record. */
+  #pendingMetadata: LogMetadataChanges | undefined
   #sequence: number
-  #mark: Mark | undefined
+  #mark: SyncMarkFile | undefined
   #tail: AppendFile | undefined
-  #wantsFreshFiles = false
-  /** Settles when every write so far has; rejects for good once one has failed, so that nothing is kept beyond a gap. */
+  #isRotationRequested = false
+  /** Settles when all writes so far have settled. It stays rejected once a write has failed, so that nothing is written after a gap. */
   #written: Promise<void> = DONE
-  #underWay = 0
+  #writesInFlight = 0
   #writtenBytes = 0
-  /** No later entry is long. */
-  #placedIndexMax: Index = 0
+  /** The highest index that has a recorded location. */
+  #locatedIndexMax: Index = 0
 
-  constructor(parts: LogParts, { facts, segments, sequence }: RecoveredLog) {
+  constructor(parts: LogParts, { metadata, segments, sequence }: RecoveredLog) {
     this.#parts = parts
-    this.#room = Buffer.allocUnsafeSlow(Math.min(parts.segmentBytes, ROOM_BYTES_MAX))
-    this.#facts = facts
+    this.#scratch = Buffer.allocUnsafeSlow(Math.min(parts.segmentBytes, SCRATCH_BYTES_MAX))
+    this.#metadata = metadata
     this.#sequence = sequence
-    this.#segments = segments.map((segment) => ({ ...segment, places: new Map() }))
+    this.#segments = segments.map((segment) => ({ ...segment, locations: new Map() }))
   }
 
-  get facts(): LogMetadata {
-    return this.#facts
+  get metadata(): LogMetadata {
+    return this.#metadata
   }
 
-  /** Since it was opened. */
+  /** The bytes written since the log was opened. */
   get writtenBytes(): number {
     return this.#writtenBytes
   }
 
-  /** No start will read the segments before this one. */
+  /** Recovery will not read the segments before this one. */
   get firstSegment(): number {
     return this.#segments[0]?.number ?? 0
   }
 
-  /** Cuts a torn end off, and syncs the rest: a process that was killed may have left its last record unsynced. */
+  /** Truncates a torn tail and syncs the rest, since a killed process may have left its last record unsynced. */
   async resume(): Promise<void> {
     const { files } = this.#parts
     const last = this.#segments.at(-1)
@@ -86,60 +86,63 @@ export class WriteAheadLog {
   }
 
   /** See `Disk.write`. */
-  write({ metadata: facts, entries = [], startsAnew = false }: LogWrite, sync: boolean): Promise<void> {
-    if (Object.keys(facts).length > 0) {
-      this.#facts = withChanges(this.#facts, facts)
-      this.#waiting = { ...this.#waiting, ...facts }
+  write({ metadata, entries = [], startsAnew = false }: LogWrite, sync: boolean): Promise<void> {
+    if (Object.keys(metadata).length > 0) {
+      this.#metadata = withChanges(this.#metadata, metadata)
+      this.#pendingMetadata = { ...this.#pendingMetadata, ...metadata }
     }
     if (!sync) return DONE
-    if (this.#waiting === undefined && entries.length === 0) return this.#written
-    const write = { metadata: this.#waiting ?? {}, entries, startsAnew }
-    const all = this.#facts
-    this.#waiting = undefined
-    this.#underWay += 1
-    this.#written = this.#underWay === 1 ? this.#send(write, all) : this.#written.then(() => this.#send(write, all))
-    // Whoever asked hears of a failure; the chain itself must not count as unhandled.
+    if (this.#pendingMetadata === undefined && entries.length === 0) return this.#written
+    const write = { metadata: this.#pendingMetadata ?? {}, entries, startsAnew }
+    const fullMetadata = this.#metadata
+    this.#pendingMetadata = undefined
+    this.#writesInFlight += 1
+    this.#written =
+      this.#writesInFlight === 1
+        ? this.#writeRecord(write, fullMetadata)
+        : this.#written.then(() => this.#writeRecord(write, fullMetadata))
+    // The caller receives any failure. The stored promise must not cause an unhandled rejection.
     this.#written.catch(() => {})
     return this.#written
   }
 
-  /** The next record begins a segment. The mark is made anew if it is gone. */
-  renew(): void {
-    this.#wantsFreshFiles = true
+  /** Makes the next record start a new segment, and recreates the sync mark if it was deleted. */
+  rotate(): void {
+    this.#isRotationRequested = true
   }
 
-  /** Of a long entry that this process has written, while the log needs its segment. */
-  placeOf(index: Index): EntryPlace | undefined {
-    if (index > this.#placedIndexMax) return undefined
-    return this.#segments.findLast(({ places }) => places.has(index))?.places.get(index)
+  /** The location of a long entry that this process wrote, as long as the log still needs its segment. */
+  locationOf(index: Index): EntryLocation | undefined {
+    if (index > this.#locatedIndexMax) return undefined
+    return this.#segments.findLast(({ locations }) => locations.has(index))?.locations.get(index)
   }
 
-  /** Whether its segments, or the last so many, still have their names. Writes to a file that was deleted succeed. */
-  async isInPlace(count = this.#segments.length): Promise<boolean> {
+  /** Whether the files of all segments, or of the last `count`, still exist. Writes to a deleted file would succeed unnoticed. */
+  async segmentsExist(count = this.#segments.length): Promise<boolean> {
     const before = this.#segments.slice(-count)
     const found = new Set(segmentsIn(await this.#parts.files.list(WAL_FOLDER)).map(segmentPath))
     return before.every((segment) => found.has(segmentPath(segment)) || !this.#segments.includes(segment))
   }
 
-  /** Reads the segments again. @returns the first thing that a start would miss. */
-  async verify(pace: Pace): Promise<Damage | undefined> {
+  /** Rereads the segments. @returns the first damage that recovery would find. */
+  async verify(throttle: Throttle): Promise<Damage | undefined> {
     const { files } = this.#parts
-    const damage = (file: string, what: string): Damage => ({ file, what, missing: LAST_WRITES })
+    const damage = (file: string, what: string): Damage => ({ file, what, missing: LAST_WRITES_LOST })
     for (const segment of [...this.#segments]) {
       const { length, salt } = segment
       const path = segmentPath(segment)
       const bytes = await files.read(path).catch(emptyIfDamaged)
-      const at = holeIn(readSegment(bytes.subarray(0, length), salt), length)
+      const at = findGap(readSegment(bytes.subarray(0, length), salt), length)
       if (at !== undefined && this.#segments.includes(segment)) {
         return damage(path, `the record at byte ${at} is not what was written`)
       }
-      await pace(length)
+      await throttle(length)
     }
     const isMarked = (await files.readMark(WAL_FOLDER)) !== undefined
     return isMarked ? undefined : damage(`${WAL_FOLDER}/${MARK_FILE}`, 'it is missing or damaged')
   }
 
-  /** Writes what waits, and closes. */
+  /** Writes the pending metadata, and closes the files. */
   async close(): Promise<void> {
     try {
       if (this.#mark !== undefined) await this.write({ metadata: {} }, true)
@@ -148,57 +151,57 @@ export class WriteAheadLog {
     }
   }
 
-  async #send({ metadata: facts, entries, startsAnew }: Required<LogWrite>, all: LogMetadata): Promise<void> {
+  async #writeRecord({ metadata, entries, startsAnew }: Required<LogWrite>, fullMetadata: LogMetadata): Promise<void> {
     const beganMs = performance.now()
     const length = this.#segments.at(-1)?.length
     const isFull = length === undefined || length >= this.#parts.segmentBytes || (startsAnew && length > 0)
-    if (isFull || this.#wantsFreshFiles) await this.#beginSegment()
-    const segment = this.#segments.at(-1) as Needed
+    if (isFull || this.#isRotationRequested) await this.#beginSegment()
+    const segment = this.#segments.at(-1) as LiveSegment
     const position = segment.length
-    const start = all.logStart?.index ?? 0
+    const start = fullMetadata.logStart?.index ?? 0
     const first = (startsAnew ? undefined : this.#segments.find(({ indexMax }) => indexMax > start)) ?? segment
     const sequence = this.#sequence + 1
-    const record = { sequence, firstSegment: first.number, metadata: position === 0 ? all : facts, entries }
-    const { bytes, entriesAt } = encodeRecord(record, segment.salt, position, this.#room)
+    const record = { sequence, firstSegment: first.number, metadata: position === 0 ? fullMetadata : metadata, entries }
+    const { bytes, entriesAt } = encodeRecord(record, segment.salt, position, this.#scratch)
     await (this.#tail as AppendFile).append(bytes)
 
     this.#sequence = sequence
-    this.#underWay -= 1
+    this.#writesInFlight -= 1
     this.#writtenBytes += bytes.length
     segment.length += bytes.length
-    this.#noteEntries(segment, entries, position + entriesAt)
+    this.#indexEntries(segment, entries, position + entriesAt)
     if (first !== this.#segments[0]) this.#segments = this.#segments.slice(this.#segments.indexOf(first))
-    this.#mark?.note(sequence, performance.now() - beganMs)
-    // So the loss of a whole segment shows even after a power cut.
+    this.#mark?.record(sequence, performance.now() - beganMs)
+    // Sync the mark so that the loss of a whole segment is detected even after a power cut.
     if (position === 0) this.#mark?.sync()
   }
 
   async #beginSegment(): Promise<void> {
     const { files, salt } = this.#parts
-    if (this.#wantsFreshFiles) {
-      this.#wantsFreshFiles = false
+    if (this.#isRotationRequested) {
+      this.#isRotationRequested = false
       const old = this.#mark
       this.#mark = undefined
       await old?.close()
       this.#mark = await files.openMark(WAL_FOLDER)
     }
     const last = this.#segments.at(-1)
-    // A start allows for one empty segment at the end, and no more.
+    // Recovery tolerates at most one empty segment at the end.
     if (last?.length === 0) return
     const name = { number: (last?.number ?? 0) + 1, salt: salt() }
     const [file] = await Promise.all([files.openToAppend(segmentPath(name), 0), this.#tail?.close()])
     this.#tail = file
-    this.#segments.push({ ...name, length: 0, indexMax: 0, places: new Map() })
+    this.#segments.push({ ...name, length: 0, indexMax: 0, locations: new Map() })
   }
 
-  #noteEntries(segment: Needed, entries: readonly Entry[], position: number): void {
+  #indexEntries(segment: LiveSegment, entries: readonly Entry[], position: number): void {
     const name = { number: segment.number, salt: segment.salt }
     let from = position
     for (const { index, data, checksum } of entries) {
-      from += ENTRY_HEAD_BYTES
-      if (data.length >= REFERRED_BYTES_MIN) {
-        segment.places.set(index, { segment: name, from, length: data.length, checksum })
-        this.#placedIndexMax = Math.max(this.#placedIndexMax, index)
+      from += ENTRY_HEADER_BYTES
+      if (data.length >= REFERENCED_BYTES_MIN) {
+        segment.locations.set(index, { segment: name, from, length: data.length, checksum })
+        this.#locatedIndexMax = Math.max(this.#locatedIndexMax, index)
       }
       from += data.length
       if (index > segment.indexMax) segment.indexMax = index

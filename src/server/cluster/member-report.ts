@@ -23,7 +23,7 @@ export interface MemberReporterParts {
   readonly replica: Replica
   readonly figures: RecentStats
   readonly version: string
-  readonly data: Pick<DiskUsage, 'room'>
+  readonly data: Pick<DiskUsage, 'space'>
   readonly loading: Pick<Loading, 'reason'>
   readonly isPeerPortOpen: boolean
 }
@@ -50,8 +50,8 @@ export class MemberReporter implements ReportPort {
       version,
       startMs: startWallMs,
       dataBytes: member.dataBytes ?? null,
-      diskBytes: data.room?.allBytes ?? null,
-      diskFreeBytes: data.room?.freeBytes ?? null,
+      diskBytes: data.space?.allBytes ?? null,
+      diskFreeBytes: data.space?.freeBytes ?? null,
       alarms: member.alarms(),
       starting: loading.reason ?? null,
       isPeerPortOpen,

@@ -14,7 +14,7 @@ const LOOK_MS = 1000
 
 export interface DirectoryWatchParts {
   readonly directory: string
-  readonly disk: Pick<Database, 'hold' | 'isInPlace' | 'takeBack'>
+  readonly disk: Pick<Database, 'hold' | 'filesExist' | 'reclaimDirectory'>
   readonly driver: Pick<Driver, 'repair'>
   readonly replica: Pick<Replica, 'alarms' | 'store'>
   readonly log: Log
@@ -48,7 +48,7 @@ export class DirectoryWatch {
     clearInterval(this.#timer)
     await this.#looking
     await this.#look()
-    this.#parts.disk.hold.giveUp()
+    this.#parts.disk.hold.abort()
     await this.#repairing
   }
 
@@ -60,7 +60,7 @@ export class DirectoryWatch {
     if (!isHeld && (await this.#isInPlace())) return replica.alarms.clear('MUSTER_DATA_GONE')
     disk.hold.begin()
     try {
-      await disk.takeBack()
+      await disk.reclaimDirectory()
     } catch (error) {
       // A snapshot would fail over the past events that are gone.
       replica.store.history.clear(replica.store.history.memoryFrom - 1)
@@ -91,6 +91,6 @@ export class DirectoryWatch {
 
   /** A folder that cannot be read just now is not gone. */
   #isInPlace(): Promise<boolean> {
-    return this.#parts.disk.isInPlace().catch(() => true)
+    return this.#parts.disk.filesExist().catch(() => true)
   }
 }

@@ -4,7 +4,7 @@
  * Owns: the numbers. `docs/capacity.md` tells them to operators. Leaves to others: looking at the disk (`disk-space.ts`), and refusing (the replica).
  */
 
-import { reserveOf } from '../../disk/spare-room.ts'
+import { reserveOf } from '../../disk/spare-space.ts'
 import { ROOM_STAGES, type RoomStage } from '../../peer/vitals.ts'
 import type { MemberId } from '../../raft/types.ts'
 

@@ -7,8 +7,8 @@
  */
 
 import type { Database } from '../../disk/database.ts'
-import { reserveOf } from '../../disk/spare-room.ts'
-import type { Room } from '../../disk/usage.ts'
+import { reserveOf } from '../../disk/spare-space.ts'
+import type { DiskSpace } from '../../disk/usage.ts'
 import type { Allowance, RoomStage } from '../../peer/vitals.ts'
 import { every } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
@@ -60,13 +60,13 @@ export interface SpaceParts {
     readonly alarms: Pick<Alarms, 'warn' | 'clear'>
     readonly store: UnsavedStore
   } & Pick<Replica, 'requestCheckpoint'>
-  readonly disk: Pick<Database, 'writtenBytes' | 'sizes' | 'compact' | 'lacksRoom'>
+  readonly disk: Pick<Database, 'writtenBytes' | 'sizes' | 'compact' | 'lacksSpace'>
   readonly log: Log
   /** 0 or less: none. */
   readonly quotaBytes: number
   readonly eventHistoryBytes: number
   /** Of the disk. Undefined: it does not tell. */
-  room(): Promise<Room | undefined>
+  room(): Promise<DiskSpace | undefined>
   /** The stage, the allowance or the size of the disk has changed. */
   changed(): void
 }
@@ -146,7 +146,7 @@ export class SpaceWatch {
 
   /** A snapshot or a repair did not fit. */
   get lacksRoomForCopy(): boolean {
-    return this.#parts.disk.lacksRoom
+    return this.#parts.disk.lacksSpace
   }
 
   /** Less than the reserve is free. */

@@ -1,7 +1,7 @@
 /** Builds the checks that a member makes with the others, and starts and stops them together. */
 
 import type { Database } from '../../disk/database.ts'
-import { roomOf } from '../../disk/usage.ts'
+import { readDiskSpace } from '../../disk/usage.ts'
 import { correctDate } from '../../http/response/date.ts'
 import type { PeerIdentity } from '../../peer/options.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
@@ -38,7 +38,7 @@ export class Health {
 
   constructor(context: MemberContext, disk: Database, { replica, transport, peerOptions }: Checked) {
     const { config, log, home, memoryBytes } = context
-    const { comparisonPace: pace = COMPARISON_PACE, room = () => roomOf(config.dataDir) } = home
+    const { comparisonPace: pace = COMPARISON_PACE, room = () => readDiskSpace(config.dataDir) } = home
     const withOthers = { replica, identity: peerOptions.identity, tls: context.tls.peer, clock: systemClock }
     const changed = (): void => void this.vitals.ask()
     this.#context = context

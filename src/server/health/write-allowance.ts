@@ -5,7 +5,7 @@
  * first. So a member takes writes only while those two still fit. Deletes go on for longer, because they make the compaction smaller.
  */
 
-import { compactionMarginOf, floorOf, reserveOf } from '../../disk/spare-room.ts'
+import { compactionMarginOf, floorOf, reserveOf } from '../../disk/spare-space.ts'
 import { ALLOWANCES, type Allowance } from '../../peer/vitals.ts'
 import { EntryKind, type Proposal } from '../../raft/types.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'

@@ -6,7 +6,7 @@
  */
 
 import { join } from 'node:path'
-import { lastSnapshotMs, NOTE_KEY } from '../../disk/backup/last-snapshot.ts'
+import { LAST_SNAPSHOT_KEY, lastSnapshotMs } from '../../disk/backup/last-snapshot.ts'
 import { DiskUsage } from '../../disk/usage.ts'
 import type { FreshnessView } from '../../http/ports.ts'
 import { ROOM_STAGES } from '../../peer/vitals.ts'
@@ -55,7 +55,7 @@ export function registerMetrics(metrics: Metrics, measured: MetricSources): void
   metrics.gauge(
     'muster_last_snapshot_timestamp_seconds',
     'When muster snapshot save last saved a snapshot of the cluster. 0: never.',
-    () => lastSnapshotMs(store.tree.find(NOTE_KEY)?.value, clusterId) / 1000,
+    () => lastSnapshotMs(store.tree.find(LAST_SNAPSHOT_KEY)?.value, clusterId) / 1000,
   )
   metrics.gauge('muster_history_events', 'Events that a watch can look back to.', () => store.history.length)
   metrics.gauge('muster_history_first_index', 'The oldest index that a watch can begin at.', () => {
@@ -121,9 +121,9 @@ function measureDisk(
   metrics.gauge(
     'muster_disk_free_bytes',
     'Free space on the disk of the data directory.',
-    () => data.room?.freeBytes ?? Number.NaN,
+    () => data.space?.freeBytes ?? Number.NaN,
   )
-  metrics.gauge('muster_disk_size_bytes', 'Size of that disk.', () => data.room?.allBytes ?? Number.NaN)
+  metrics.gauge('muster_disk_size_bytes', 'Size of that disk.', () => data.space?.allBytes ?? Number.NaN)
 }
 
 function measureMemory(metrics: Metrics, store: StateMachine, memory: MetricSources['memory']): void {

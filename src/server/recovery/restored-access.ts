@@ -3,7 +3,7 @@ import { decideSecuring, isOpenToGuests } from '../../auth/flag.ts'
 import { AuthRecords, GUEST } from '../../auth/records.ts'
 import { idOf } from '../../auth/token-text.ts'
 import { hasExpired } from '../../auth/tokens.ts'
-import type { Contents } from '../../disk/backup/contents.ts'
+import type { SnapshotContents } from '../../disk/backup/contents.ts'
 import type { AuthPut } from '../../store/commands/command.ts'
 import type { RootToken } from '../config/member-folder.ts'
 
@@ -15,7 +15,7 @@ export interface RestoredAccess {
 }
 
 /** @param admin Undefined: the member demands no logins. */
-export function restoredAccess({ store, head }: Contents, admin: RootToken | undefined): RestoredAccess {
+export function restoredAccess({ store, head }: SnapshotContents, admin: RootToken | undefined): RestoredAccess {
   const records = new AuthRecords(() => store.auth)
   const tokens = records
     .tokens()

@@ -11,7 +11,7 @@ import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { STORE_FOLDER } from '../../disk/data-directory.ts'
 import { Database } from '../../disk/database.ts'
-import type { ClusterNote } from '../../disk/identity-file.ts'
+import type { IdentityRecord } from '../../disk/identity-file.ts'
 import type { Log } from '../../platform/logger.ts'
 import { replaceFile } from '../../platform/replace-file.ts'
 import type { LogMetadataChanges, MemberIdentity, StoredMemberState, StoredRaftState } from '../../replica/disk.ts'
@@ -36,20 +36,20 @@ const LOGGED_KEYS_MAX = 20
  */
 export async function salvage(
   directory: string,
-  note: ClusterNote | undefined,
+  note: IdentityRecord | undefined,
   config: Config,
   log: Log,
 ): Promise<boolean> {
   // Most members never need this code.
   const remains = existsSync(join(directory, STORE_FOLDER))
-    ? await (await import('../../disk/salvage/remains.ts')).readRemains(directory)
-    : await (await import('../../disk/formats/old-remains.ts')).readOldRemains(join(directory, 'db'))
-  const { mergeRemains } = await import('../../disk/salvage/merge.ts')
-  const { store, keys, writes, doubtful } = mergeRemains(remains, systemClock.wallMs())
-  const identity = remains.facts.identity ?? identityOf(note, config)
-  const term = remains.facts.hardState?.term ?? 0
+    ? await (await import('../../disk/salvage/salvageable-data.ts')).readSalvageableData(directory)
+    : await (await import('../../disk/formats/old-salvage.ts')).readOldSalvageableData(join(directory, 'db'))
+  const { mergeSalvageableData } = await import('../../disk/salvage/merge.ts')
+  const { store, keys, writes, doubtful } = mergeSalvageableData(remains, systemClock.wallMs())
+  const identity = remains.metadata.identity ?? identityOf(note, config)
+  const term = remains.metadata.hardState?.term ?? 0
   const isAlone = [...store.members.list(), ...(note?.members ?? [])].every(({ id }) => id === identity.memberId)
-  const isForcing = isForced(config, identity.clusterId, remains.facts)
+  const isForcing = isForced(config, identity.clusterId, remains.metadata)
   if (!isAlone && !isForcing) {
     const way = `If the majority is lost, start with --force-new-cluster-from=${identity.clusterId}`
     if (config.forceNewCluster)
@@ -111,7 +111,7 @@ async function writeDatabase(directory: string, state: StoredMemberState, facts:
 }
 
 /** Who this member was, where its log no longer says so. */
-function identityOf(note: ClusterNote | undefined, config: Config): MemberIdentity {
+function identityOf(note: IdentityRecord | undefined, config: Config): MemberIdentity {
   if (note !== undefined) return { clusterId: note.clusterId, memberId: note.memberId }
   const urls = config.initialAdvertisePeerUrls.map(({ href }) => href)
   const memberId = initialMemberId(urls, config.initialClusterToken)

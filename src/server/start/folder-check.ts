@@ -4,7 +4,7 @@
  * Data win over options. So without this check, a member on the wrong data would serve them under the name and certificates of the folder.
  */
 import type { MemberJson } from '../../api.ts'
-import type { ClusterNote } from '../../disk/identity-file.ts'
+import type { IdentityRecord } from '../../disk/identity-file.ts'
 import { isUnused } from '../../disk/unused-data.ts'
 import { sameUrls } from '../../replica/admission/types.ts'
 import type { LogMetadata, StoredMemberState } from '../../replica/disk.ts'
@@ -26,7 +26,7 @@ export async function fitOf(
   config: Config,
   state: StoredMemberState,
   facts: LogMetadata,
-  note: ClusterNote | undefined,
+  note: IdentityRecord | undefined,
 ): Promise<Fit> {
   const { identity } = state.raft
   if (config.folder === undefined || isForced(config, identity.clusterId, facts)) return 'fits'

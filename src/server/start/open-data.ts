@@ -13,10 +13,10 @@ import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { Database } from '../../disk/database.ts'
-import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
-import { type ClusterNote, readNote } from '../../disk/identity-file.ts'
+import { hasEtcdData } from '../../disk/etcd/etcd-folder.ts'
+import { type IdentityRecord, readIdentityFile } from '../../disk/identity-file.ts'
 import { setUnusedAside } from '../../disk/unused-data.ts'
-import { existingPartOf, roomOf } from '../../disk/usage.ts'
+import { nearestExistingPath, readDiskSpace } from '../../disk/usage.ts'
 import type { PeerTls } from '../../peer/options.ts'
 import type { Log } from '../../platform/logger.ts'
 import { joiningMemberOf, type UnboundDirectory } from '../../replica/admission/enroll.ts'
@@ -68,8 +68,8 @@ export async function openData(
   const directory = resolve(config.dataDir)
   seedNameHashes(randomInt(2 ** 30))
   await finishSalvage(directory)
-  const noted = await readNote(directory)
-  const isOfEtcd = holdsEtcd(directory)
+  const noted = await readIdentityFile(directory)
+  const isOfEtcd = hasEtcdData(directory)
   if (isOfEtcd) await (await import('../../disk/etcd/takeover-file.ts')).checkNotResumed(directory)
   const isNew = noted === undefined && !isOfEtcd && !existsSync(join(directory, 'db'))
   if (isNew) await checkSimilarFolders(directory)
@@ -108,7 +108,7 @@ export async function openData(
 }
 
 /** Damaged data stay where they are until a majority of their own cluster has answered: they may be the best copy that is left. */
-async function untilReplaceable(past: ClusterNote | undefined, parts: SearchParts): Promise<void> {
+async function untilReplaceable(past: IdentityRecord | undefined, parts: SearchParts): Promise<void> {
   const damaged: UnboundDirectory = { holds: 'damaged', past }
   const search = new SeatSearch(parts)
   const seeker = joiningMemberOf(startFlags(parts.config), damaged)
@@ -117,7 +117,7 @@ async function untilReplaceable(past: ClusterNote | undefined, parts: SearchPart
 }
 
 interface Opening {
-  readonly past?: ClusterNote | undefined
+  readonly past?: IdentityRecord | undefined
   readonly ifEmpty?: UnboundDirectory | undefined
   parts(): Promise<SearchParts>
 }
@@ -130,7 +130,7 @@ async function openWith(
   loading: Onlooker | undefined,
 ): Promise<MemberData> {
   const progress = (rows: number, share: number): void => loading?.read(rows, share)
-  const diskBytes = (await roomOf(existingPartOf(directory)))?.allBytes ?? Number.POSITIVE_INFINITY
+  const diskBytes = (await readDiskSpace(nearestExistingPath(directory)))?.allBytes ?? Number.POSITIVE_INFINITY
   const disk = await Database.open(directory, { log, progress, ...fileSizesOf(config, diskBytes) })
   try {
     const storeOptions = storeSettings(config, disk, diskBytes)

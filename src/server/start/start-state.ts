@@ -5,7 +5,7 @@
  * (`replica/admission/`).
  */
 
-import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
+import { hasEtcdData } from '../../disk/etcd/etcd-folder.ts'
 import { isMember } from '../../raft/membership.ts'
 import { EntryKind, memberId } from '../../raft/types.ts'
 import {
@@ -149,7 +149,7 @@ async function takenOver(
   { config, log, tls, signal, onWait }: SearchParts,
 ): Promise<StoredMemberState | undefined> {
   const { dataDir } = config
-  if (!holdsEtcd(dataDir)) return undefined
+  if (!hasEtcdData(dataDir)) return undefined
   // Read on this one start only: most members never saw an etcd.
   const { readToTakeOver, takeOver } = await import('../../disk/etcd/take-over.ts')
   const data = await readToTakeOver(dataDir, config.leaveApi3Keys, config.walDir)
@@ -170,7 +170,7 @@ async function takenOver(
     log.info(fields, "took over etcd's data: its own files stay as they are")
     return state
   }
-  await (await import('../../disk/etcd/takeover-file.ts')).writeNote(dataDir, data)
+  await (await import('../../disk/etcd/takeover-file.ts')).writeTakeoverFile(dataDir, data)
   const state = joiningState(place.clusterId, memberId(data.memberId), place.members, options)
   await saveState(disk, state)
   log.info({}, "another member took over this etcd cluster's data, and sends them: etcd's own files stay as they are")

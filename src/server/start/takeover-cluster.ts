@@ -10,7 +10,7 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { TakeoverError } from '../../disk/etcd/errors.ts'
 import type { EtcdData } from '../../disk/etcd/read-etcd.ts'
 import { membersOf } from '../../disk/etcd/rows.ts'
-import { readPledge, writeNote } from '../../disk/etcd/takeover-file.ts'
+import { readAcceptorState, writeTakeoverFile } from '../../disk/etcd/takeover-file.ts'
 import {
   askFounding,
   type Choice,
@@ -57,7 +57,7 @@ export interface FoundingParts extends Pick<SearchParts, 'onWait'> {
  */
 export async function placeOf(parts: FoundingParts): Promise<ClusterListing | undefined> {
   const { config, tls, log } = parts
-  const founding = new Founding(parts, (await readPledge(config.dataDir)) as Pledge | undefined)
+  const founding = new Founding(parts, (await readAcceptorState(config.dataDir)) as Pledge | undefined)
   const server = foundingPort(founding, tls)
   try {
     const listen = (urls: readonly URL[]): Promise<void> => server.listen(...urls)
@@ -110,7 +110,7 @@ class Founding {
   hear(request: FoundingRequest): Promise<Standing> {
     const heard = this.#writing.then(async () => {
       const pledge = promiseOrAccept(this.#pledge, request.ballot, request.choice)
-      if (pledge !== this.#pledge) await writeNote(this.#parts.config.dataDir, this.#parts.data, pledge)
+      if (pledge !== this.#pledge) await writeTakeoverFile(this.#parts.config.dataDir, this.#parts.data, pledge)
       this.#pledge = pledge
       return this.standing()
     })

@@ -3,11 +3,11 @@ import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { keepEarlierClusters, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
-import type { SnapshotHead } from '../../../src/disk/backup/format.ts'
+import type { SnapshotHeader } from '../../../src/disk/backup/format.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
-type Saved = Partial<SnapshotHead> | 'damaged'
+type Saved = Partial<SnapshotHeader> | 'damaged'
 
 /** Saves one a second, as `--keep` does. Returns the ends of the names that are left, and the reasons that were given. */
 async function afterSaving(keep: number, ...heads: readonly Saved[]) {

@@ -3,7 +3,7 @@ import { readdir, readFile, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
-import { readHead } from '../../../src/disk/backup/contents.ts'
+import { readSnapshotHeader } from '../../../src/disk/backup/contents.ts'
 import { newestMs, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
 import { lastSnapshotMs } from '../../../src/disk/backup/last-snapshot.ts'
 import { saveTo } from '../../../src/disk/backup/save.ts'
@@ -63,7 +63,7 @@ test('a file is replaced only by a snapshot that continues it', async () => {
   }
   expect(reasons.join()).toMatch(/^the cluster was founded again.*,the index went back.*,the cluster id changed/)
   const kept = await Promise.all(
-    (await readdir(folder)).map(async (name) => [name, (await readHead(join(folder, name))).index]),
+    (await readdir(folder)).map(async (name) => [name, (await readSnapshotHeader(join(folder, name))).index]),
   )
   expect(Object.fromEntries(kept)).toEqual({
     'x.former.snap': 6,

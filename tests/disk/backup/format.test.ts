@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { type Contents, readContents, summarize } from '../../../src/disk/backup/contents.ts'
+import { readContents, type SnapshotContents, summarize } from '../../../src/disk/backup/contents.ts'
 import { readSnapshot } from '../../../src/disk/backup/format.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { scratchDir } from '../../support/scratch.ts'
@@ -14,7 +14,7 @@ const fill = (rig: StoreRig): void => {
 }
 
 /** What came of reading these bytes: the state, or the code of the error. */
-async function read(bytes: Buffer): Promise<Contents | string> {
+async function read(bytes: Buffer): Promise<SnapshotContents | string> {
   const file = join(await scratchDir(), 'x.snap')
   await writeFile(file, bytes)
   return readContents(file).catch((error: { readonly code: string }) => error.code)

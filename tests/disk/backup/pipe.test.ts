@@ -1,7 +1,7 @@
 /** What the reader of a pipe gets is an intact snapshot only if the save succeeds. */
 import { expect, test } from 'vitest'
 import { writeSnapshot } from '../../../src/disk/backup/format.ts'
-import { deliver } from '../../../src/disk/backup/pipe.ts'
+import { pipeSnapshot } from '../../../src/disk/backup/pipe.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { command } from '../../support/store-rig.ts'
 
@@ -17,7 +17,7 @@ async function delivered(bytes: AsyncIterable<Buffer>, room = Number.POSITIVE_IN
     got.push(piece)
   }
   const outlet = { write, finish: async () => {}, close: async () => {} }
-  const outcome = await deliver({ outlet, bytes, onBytes: () => {} }).catch((error: unknown) => error)
+  const outcome = await pipeSnapshot({ output: outlet, bytes, onBytes: () => {} }).catch((error: unknown) => error)
   return { outcome, got: Buffer.concat(got) }
 }
 

@@ -5,8 +5,8 @@ import { ClassicLevel } from 'classic-level'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
-import { mergeRemains } from '../../../src/disk/salvage/merge.ts'
-import { readRemains } from '../../../src/disk/salvage/remains.ts'
+import { mergeSalvageableData } from '../../../src/disk/salvage/merge.ts'
+import { readSalvageableData } from '../../../src/disk/salvage/salvageable-data.ts'
 import { MemoryFiles } from '../../support/memory-files.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { cases, SEED } from '../../support/search.ts'
@@ -102,8 +102,8 @@ test('a real data directory opens again with them, and a salvage finds them', as
   await rig.do(command.renew(paths, 5000))
   await rig.trim()
   await rig.disk.close()
-  const remains = await readRemains(directory)
-  expect([remains.hasAllNodes, mergeRemains(remains, 0).store.nextDeadlineMs()]).toEqual([true, 5000])
+  const remains = await readSalvageableData(directory)
+  expect([remains.hasAllNodes, mergeSalvageableData(remains, 0).store.nextDeadlineMs()]).toEqual([true, 5000])
   const again = await DiskRig.on(await Database.open(directory))
   await again.disk.close()
   expect(again.store.digest()).toBe(rig.store.digest())

@@ -1,6 +1,6 @@
 /** Every changed bit of a row of a checkpoint is found, in its key too. */
 import { expect, test } from 'vitest'
-import { seal, unseal, unsealShort } from '../../../src/disk/checkpoint/row-checksum.ts'
+import { appendChecksum, verifyRow, verifyShortRows } from '../../../src/disk/checkpoint/row-checksum.ts'
 import { ByteWriter } from '../../../src/store/bytes.ts'
 import { RowBlock } from '../../../src/store/saving/row-block.ts'
 
@@ -10,18 +10,18 @@ const LONG = Buffer.alloc(1000, '{"host":"10.0.0.1","port":80}')
 function sealed(value: Buffer): Buffer {
   const writer = new ByteWriter()
   writer.bytes(value)
-  return seal(KEY, writer)
+  return appendChecksum(KEY, writer)
 }
 
 test.each([0, 512, 513, 1000])('a row of %i bytes comes back under its own key alone, and only unchanged', (length) => {
   const value = LONG.subarray(0, length)
   const stored = sealed(value)
-  expect(unseal(KEY, stored)).toEqual(value)
-  expect(unseal(Buffer.from('n/other'), stored)).toBeUndefined()
+  expect(verifyRow(KEY, stored)).toEqual(value)
+  expect(verifyRow(Buffer.from('n/other'), stored)).toBeUndefined()
   for (let at = 0; at < stored.length; at++) {
     const damaged = Buffer.from(stored)
     damaged.writeUInt8(stored.readUInt8(at) ^ (1 << (at & 7)), at)
-    expect(unseal(KEY, damaged), `byte ${at}`).toBeUndefined()
+    expect(verifyRow(KEY, damaged), `byte ${at}`).toBeUndefined()
   }
 })
 
@@ -34,7 +34,7 @@ test.each([0, 1, 7, 8, 9, 100])(
     const read = (bytes: Buffer): Buffer | undefined => {
       const rows = Object.assign(new RowBlock(), { keys: bytes, values: bytes })
       rows.add(0, KEY.length, KEY.length, end)
-      return unsealShort(rows, 0, 1) === 1 ? rows.span(0).value() : undefined
+      return verifyShortRows(rows, 0, 1) === 1 ? rows.span(0).value() : undefined
     }
     expect(read(block)).toEqual(value)
     for (let bit = 0; bit < end * 8; bit++) {

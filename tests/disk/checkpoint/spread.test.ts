@@ -1,6 +1,6 @@
 import timers from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { REST_MS, RESTS_MAX, Spread } from '../../../src/disk/checkpoint/spread.ts'
+import { CheckpointPacer, SLEEP_MS, SLEEPS_MAX } from '../../../src/disk/checkpoint/pacer.ts'
 import { Database } from '../../../src/disk/database.ts'
 import { replaceBuiltin } from '../../support/builtins.ts'
 import { scratchDir } from '../../support/scratch.ts'
@@ -18,16 +18,16 @@ replaceBuiltin(timers, (real) => ({
 /** How often it rests in a checkpoint that follows `beforeBytes` of log, if each slice meets the bytes in `met`. */
 async function restsOf(beforeBytes, met) {
   let rests = 0
-  const spread = new Spread(async () => void rests++)
-  spread.logged(beforeBytes)
-  await spread.over(async () => {
+  const spread = new CheckpointPacer(async () => void rests++)
+  spread.recordLogWrite(beforeBytes)
+  await spread.run(async () => {
     for (const bytes of met) {
-      spread.logged(bytes)
+      spread.recordLogWrite(bytes)
       await spread.pause()
     }
   })
   // As a snapshot that is staged afterwards does.
-  spread.logged(1)
+  spread.recordLogWrite(1)
   await spread.pause()
   return rests
 }
@@ -42,7 +42,7 @@ test('it hurries once the next checkpoint is half due', async () => {
 })
 
 test('a long one rests a bounded number of times', async () => {
-  expect(await restsOf(1e9, Array(RESTS_MAX + 50).fill(1))).toBe(RESTS_MAX)
+  expect(await restsOf(1e9, Array(SLEEPS_MAX + 50).fill(1))).toBe(SLEEPS_MAX)
 })
 
 test.for([0, 1])(
@@ -53,6 +53,6 @@ test.for([0, 1])(
     await rig.do(...Array.from({ length: 2000 }, (_, at) => command.set(`/${at}`, 'x'.repeat(256))))
     waitsMs.length = 0
     await Promise.all([rig.save(), writes > 0 && rig.do(command.set('/meanwhile', 'v'))])
-    expect(waitsMs.filter((ms) => ms === REST_MS)).toHaveLength(writes)
+    expect(waitsMs.filter((ms) => ms === SLEEP_MS)).toHaveLength(writes)
   },
 )

@@ -20,10 +20,10 @@ test('keys that fall due within a millisecond go one after the other', () => {
     ['/b', 50n],
     ['/a', 52n],
   ] as const) {
-    store.carryOut(put(path, second + after), START_NS)
+    store.execute(put(path, second + after), START_NS)
   }
   expect(store.keys.find('/a')?.expirationMs).toBe(1_797_817_244_738)
-  store.carryOut({ ...put(''), method: 'SYNC', timeNs: second + 51n }, undefined)
+  store.execute({ ...put(''), method: 'SYNC', timeNs: second + 51n }, undefined)
   expect(store.events.slice(3).map(({ action, node }) => `${action} ${node.key}`)).toEqual(['expire /b', 'expire /c'])
   expect(store.keys.find('/a')).toBeDefined()
 })
@@ -33,15 +33,15 @@ test('events tell whole seconds as etcd did, of a year too', () => {
   for (const seconds of [1, 30, 31_536_000]) {
     const madeNs = START_NS + 123_456_789n
     // The next SYNC came a little later.
-    store.carryOut(put('/k', madeNs + BigInt(seconds) * 1_000_000_000n), madeNs + 400_000_000n)
+    store.execute(put('/k', madeNs + BigInt(seconds) * 1_000_000_000n), madeNs + 400_000_000n)
     expect(store.events.at(-1)?.node.ttlSeconds).toBe(seconds)
   }
 })
 
 test('after days without anything that could fall due, the log does not tell the time', () => {
   const store = new EtcdStore(START_NS)
-  store.carryOut({ ...put(''), method: 'SYNC', timeNs: START_NS }, undefined)
+  store.execute({ ...put(''), method: 'SYNC', timeNs: START_NS }, undefined)
   expect(store.isTimeKnown).toBe(true)
-  store.carryOut(put('/k', START_NS + 500_000_000_000_000n), undefined)
+  store.execute(put('/k', START_NS + 500_000_000_000_000n), undefined)
   expect(store.isTimeKnown).toBe(false)
 })

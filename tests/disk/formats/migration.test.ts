@@ -8,11 +8,11 @@ import { ClassicLevel } from 'classic-level'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { FORMAT_KEY } from '../../../src/disk/data-directory.ts'
 import { Database } from '../../../src/disk/database.ts'
-import { readOldRemains } from '../../../src/disk/formats/old-remains.ts'
-import { COUNT_KEY, countIn, FORMAT_SECTION, MIGRATED_KEY } from '../../../src/disk/formats/old-rows.ts'
+import { COUNT_KEY, FORMAT_SECTION, MIGRATED_KEY, parseWriteCount } from '../../../src/disk/formats/old-rows.ts'
+import { readOldSalvageableData } from '../../../src/disk/formats/old-salvage.ts'
 import { readSectors } from '../../../src/disk/formats/ring.ts'
-import { type LevelDb, levelAt } from '../../../src/disk/leveldb/level-table.ts'
-import { mergeRemains } from '../../../src/disk/salvage/merge.ts'
+import { createLevelDb, type LevelDb } from '../../../src/disk/leveldb/checkpoint-db.ts'
+import { mergeSalvageableData } from '../../../src/disk/salvage/merge.ts'
 import { EntryKind } from '../../../src/raft/types.ts'
 import { decodeCommand } from '../../../src/store/commands/command-codec.ts'
 import { Section } from '../../../src/store/saving/rows.ts'
@@ -32,7 +32,7 @@ async function copyOf(fixture: string): Promise<string> {
 }
 
 async function inLevel<T>(directory: string, use: (db: LevelDb) => Promise<T>): Promise<T> {
-  const db = levelAt({ directory, folder: 'db' }, { createIfMissing: false })
+  const db = createLevelDb({ directory, folder: 'db' }, { createIfMissing: false })
   await db.open()
   return use(db).finally(() => db.close())
 }
@@ -104,7 +104,7 @@ describe.each(['format-1/alone', 'format-2/of-three'])('%s', (fixture) => {
     const directory = await copyOf(fixture)
     await rm(join(directory, 'db', (await readFile(join(directory, 'db/CURRENT'), 'utf8')).trim()))
     await expect(Database.open(directory)).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
-    const salvaged = mergeRemains(await readOldRemains(join(directory, 'db')), 0)
+    const salvaged = mergeSalvageableData(await readOldSalvageableData(join(directory, 'db')), 0)
     const disk = await Database.open(await copyOf(fixture))
     const { store, raft } = (await disk.load()) ?? expect.fail('there is no state')
     await disk.close()
@@ -184,7 +184,7 @@ describe('format 2', () => {
 
   test('the fixture has writes in its ring alone', async () => {
     const directory = await copyOf('format-2/alone')
-    const stored = countIn(await inLevel(directory, (db) => db.get(COUNT_KEY))) as number
+    const stored = parseWriteCount(await inLevel(directory, (db) => db.get(COUNT_KEY))) as number
     expect(readSectors(await readFile(ringOf(directory)), stored).batches.length).toBeGreaterThan(0)
   })
 

@@ -49,7 +49,7 @@ test('each row that is missing or has a changed byte is refused', () => {
 })
 
 test('the roster and the mark of a restore count only for their own cluster and term', () => {
-  const factsWith = (...rows: ReturnType<typeof fact>[]) => readRaftRows([...rows, ...FIRST_ROWS]).facts
+  const factsWith = (...rows: ReturnType<typeof fact>[]) => readRaftRows([...rows, ...FIRST_ROWS]).metadata
   expect(factsWith(fact('b', 'c1', TERM), fact('d', 'c1', '{"a":1}'))).toEqual({ isRestored: true, roster: { a: 1 } })
   expect(factsWith(fact('b', 'c2', TERM), fact('d', 'c2', '{"a":1}'))).toEqual({})
   expect(factsWith(fact('b', 'c1', TERM - 1))).toEqual({})

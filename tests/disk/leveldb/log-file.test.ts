@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { describe, expect, test } from 'vitest'
-import { crc32c, masked } from '../../../src/disk/leveldb/crc32c.ts'
+import { crc32c, maskCrc } from '../../../src/disk/leveldb/crc32c.ts'
 import { readLogFile } from '../../../src/disk/leveldb/log-file.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
@@ -25,7 +25,7 @@ test('the sum is CRC-32C, for any length and in pieces', () => {
   expect(crc32c(Buffer.alloc(32))).toBe(0x8a9136aa)
   const bytes = Buffer.from(Array.from({ length: 100 }, (_, at) => at * 37))
   for (let cut = 0; cut <= 100; cut += 1) expect(crc32c(bytes, cut, 100, crc32c(bytes, 0, cut))).toBe(crc32c(bytes))
-  expect(masked(0)).toBe(0xa282ead8)
+  expect(maskCrc(0)).toBe(0xa282ead8)
 })
 
 describe('a journal', () => {

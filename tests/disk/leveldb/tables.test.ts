@@ -4,7 +4,7 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { readLevel } from '../../../src/disk/leveldb/read.ts'
+import { readLevelDb } from '../../../src/disk/leveldb/read.ts'
 import { checkFiles, namesIn, readCurrent, readManifestFile, runsOf } from '../../../src/disk/leveldb/verify.ts'
 import { NODE } from '../../support/child.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
@@ -16,9 +16,9 @@ type Entry = readonly [key: Buffer, value: Buffer]
 /** Reads what a killed process left, from its files and then through LevelDB. */
 async function compare(directory: string): Promise<{ readonly runs: number; readonly tables: number }> {
   const place = { directory, folder: 'db' }
-  expect(await checkFiles(place, false)).toEqual({ isNew: false, mendings: [] })
+  expect(await checkFiles(place, false)).toEqual({ isNew: false, repairs: [] })
   const scanned: Entry[] = []
-  const flaw = await readLevel(place, (rows, from, to) => {
+  const flaw = await readLevelDb(place, (rows, from, to) => {
     for (let at = from; at < to; at += 1)
       scanned.push([Buffer.from(rows.span(at).key()), Buffer.from(rows.span(at).value())])
   })

@@ -12,7 +12,7 @@ test('entries of any size come back, also from several processes', async () => {
   const entries = [0, 1, 423, 424, 425, 20_000, 7].map((bytes, at) => entry(at + 1, 1, bytes))
   await append(files, entries.slice(0, 3))
   await (await openLog(files)).write({ metadata: {}, entries: entries.slice(3) }, true)
-  expect(await recover(files)).toMatchObject({ entries, sequence: 4, hole: undefined })
+  expect(await recover(files)).toMatchObject({ entries, sequence: 4, gap: undefined })
 })
 
 test.each([1, 3, 4, 8])('an entry at index %i replaces that one and all later ones', async (index) => {
@@ -25,10 +25,10 @@ test('facts that need no sync wait for the next record, and null takes one away'
   const files = new MemoryFiles()
   const log = await append(files, entriesTo(1))
   await log.write({ metadata: { isRestored: true, isRefounded: true } }, false)
-  expect([log.facts, (await recover(files)).facts]).toEqual([{ isRestored: true, isRefounded: true }, {}])
+  expect([log.metadata, (await recover(files)).metadata]).toEqual([{ isRestored: true, isRefounded: true }, {}])
   await log.write({ metadata: {}, entries: [entry(2)] }, true)
   await log.write({ metadata: { isRestored: null } }, true)
-  expect((await recover(files)).facts).toEqual({ isRefounded: true })
+  expect((await recover(files)).metadata).toEqual({ isRefounded: true })
 })
 
 test('records go to the disk one at a time, and each is answered only when it is there', async () => {
@@ -78,7 +78,7 @@ test.each([
   await log.write({ metadata: { logStart: startAt(index, 1) } }, true)
   expect(log.firstSegment).toBe(first)
   for (const path of segmentsOf(files).slice(0, first - 1)) files.files.delete(path)
-  expect(await recover(files)).toMatchObject({ entries: entriesTo(7).slice(3 * (first - 1)), hole: undefined })
+  expect(await recover(files)).toMatchObject({ entries: entriesTo(7).slice(3 * (first - 1)), gap: undefined })
 })
 
 test('after another state has taken its place, no earlier entry counts', async () => {

@@ -28,7 +28,7 @@ function flip(bytes: Buffer, at: number): void {
 /** The damage that a start is told of, by an error or as a hole. */
 function damageOf(files: MemoryFiles): Promise<unknown> {
   return recover(files).then(
-    ({ hole }) => hole,
+    ({ gap }) => gap,
     (error: { readonly damage?: unknown }) => error.damage ?? Promise.reject(error),
   )
 }
@@ -79,8 +79,8 @@ describe.each([
       files.mark = synced
       const entries = [...entriesTo(synced), ...(left.subarray(0, used.length).equals(used) ? [last] : [])]
       const read = async (): Promise<unknown> => {
-        const { facts, hole, entries: found } = await recover(files)
-        return [facts, hole, found.map(({ checksum }) => checksum)]
+        const { metadata, gap, entries: found } = await recover(files)
+        return [metadata, gap, found.map(({ checksum }) => checksum)]
       }
       expect(await read()).toEqual([{}, undefined, entries.map(({ checksum }) => checksum)])
       const next = entry(entries.length + 1, 2, 10)
@@ -127,7 +127,7 @@ test('whatever stands behind the last record is no damage', async () => {
   const { below } = chanceOf(1)
   const noise = Buffer.from(Array.from({ length: 5000 }, () => below(256)))
   files.files.set(segmentsOf(files).at(-1) as string, Buffer.concat([bytesOf(files, -1), noise]))
-  expect(await recover(files)).toMatchObject({ entries: entriesTo(5), hole: undefined })
+  expect(await recover(files)).toMatchObject({ entries: entriesTo(5), gap: undefined })
 })
 
 describe.each([

@@ -12,7 +12,7 @@ test('after a quick sync the mark is in its file before anything else happens, i
   const folder = await scratchDir()
   const mark = await SyncMark.open(folder)
   for (const count of [1, 2, 3]) {
-    mark.note(count, QUICK_MS)
+    mark.record(count, QUICK_MS)
     const place = readFileSync(join(folder, MARK_FILE)).subarray((count % 2) * 512)
     expect([place.readDoubleBE(0), place.readUInt32BE(8)]).toEqual([count, crc32(place.subarray(0, 8))])
   }
@@ -22,9 +22,9 @@ test('after a quick sync the mark is in its file before anything else happens, i
 test.each([QUICK_MS, SLOW_MS])('counts that come while another thread writes one are not lost (%d ms)', async (ms) => {
   const folder = await scratchDir()
   const mark = await SyncMark.open(folder)
-  mark.note(1, SLOW_MS)
-  mark.note(2, ms)
-  mark.note(3, ms)
+  mark.record(1, SLOW_MS)
+  mark.record(2, ms)
+  mark.record(3, ms)
   await mark.close()
   expect(await readMark(folder)).toEqual({ count: 3, place: 0 })
 })
@@ -32,7 +32,7 @@ test.each([QUICK_MS, SLOW_MS])('counts that come while another thread writes one
 test('a place that has changed leaves the other, and with both changed the mark says nothing', async () => {
   const folder = await scratchDir()
   const mark = await SyncMark.open(folder)
-  for (const count of [1, 2]) mark.note(count, QUICK_MS)
+  for (const count of [1, 2]) mark.record(count, QUICK_MS)
   mark.sync()
   await mark.close()
   const path = join(folder, MARK_FILE)

@@ -1,6 +1,6 @@
 /** A member watches its room as it is used up, and has the database give back what was deleted. The disk is a fake: no root, no real full disk. */
 import { expect, test, vi } from 'vitest'
-import type { Room } from '../../../src/disk/usage.ts'
+import type { DiskSpace } from '../../../src/disk/usage.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { SpaceWatch } from '../../../src/server/health/disk-space.ts'
 import { SILENT } from '../../replica/builders.ts'
@@ -19,7 +19,7 @@ class FakeDisk {
   checkpoints = 0
   changedRowBytes = 0
   removedBytes = 0
-  room = async (): Promise<Room> => ({ freeBytes: 2 * GIB - this.storeBytes, allBytes: 2 * GIB })
+  room = async (): Promise<DiskSpace> => ({ freeBytes: 2 * GIB - this.storeBytes, allBytes: 2 * GIB })
   sizes = async () => ({ fileBytes: this.storeBytes, checkpointBytes: this.storeBytes })
   compact = async (): Promise<boolean> => {
     this.compactions += 1

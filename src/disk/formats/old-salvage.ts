@@ -1,8 +1,7 @@
 /**
- * What can still be read of a damaged database of format 1 or 2.
+ * Reads the intact rows of a damaged database in format 1 or 2. Modifies nothing.
  *
- * Owns: which of its rows are believed. Changes nothing. Leaves to others: the files (`../leveldb/salvage.ts`), making a state
- * (`../salvage/merge.ts`).
+ * `../leveldb/salvage.ts` reads the files, and `../salvage/merge.ts` builds a state from the result.
  */
 import { AssertionError } from 'node:assert'
 import { readFile } from 'node:fs/promises'
@@ -21,42 +20,42 @@ import {
 } from '../../store/saving/rows.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { FORMAT_KEY } from '../data-directory.ts'
-import { isOfProcess } from '../errors.ts'
+import { isProcessError } from '../errors.ts'
 import { type SalvagedFiles, salvageFiles } from '../leveldb/salvage.ts'
-import { addEntries, type Remains } from '../salvage/remains.ts'
+import { addEntries, type SalvageableData } from '../salvage/salvageable-data.ts'
 import {
   COUNT_KEY,
-  countIn,
   FORMAT_SECTION,
   GENERATION_KEY,
   MIGRATED_KEY,
-  openerOf,
+  parseWriteCount,
   RAFT_SECTION,
+  rowDecoderFor,
   stateKeyOf,
 } from './old-rows.ts'
 import { entriesOfPage, isPage, readRaftRows } from './raft-rows.ts'
 import { RING_FILE, readSectors } from './ring.ts'
 
-export async function readOldRemains(folder: string): Promise<Remains> {
+export async function readOldSalvageableData(folder: string): Promise<SalvageableData> {
   const files = await withRing(await salvageFiles(folder), folder)
   const stored = (key: Buffer): Buffer | undefined => files.rows.get(key.toString('latin1'))
-  const isFirst = stored(FORMAT_KEY)?.at(-1) === 1 && stored(COUNT_KEY) === undefined
-  const open = openerOf(isFirst ? 1 : 2, stored(MIGRATED_KEY))
+  const isFormat1 = stored(FORMAT_KEY)?.at(-1) === 1 && stored(COUNT_KEY) === undefined
+  const decodeRow = rowDecoderFor(isFormat1 ? 1 : 2, stored(MIGRATED_KEY))
   let { lost } = files
   const rows: (readonly [key: Buffer, value: Buffer | undefined])[] = []
   for (const name of [...files.rows.keys()].sort()) {
     const key = Buffer.from(name, 'latin1')
     if (key[0] === FORMAT_SECTION) continue
-    const sealed = stored(key)
-    const value = sealed && open(key, sealed)
-    if (sealed !== undefined && value === undefined) lost += 1
+    const raw = stored(key)
+    const value = raw && decodeRow(key, raw)
+    if (raw !== undefined && value === undefined) lost += 1
     else rows.push([key, value])
   }
-  const sound = rows.filter((row): row is StateRow => row[1] !== undefined)
-  // Where the row that names it is lost, the newest that has marks.
+  const liveRows = rows.filter((row): row is StateRow => row[1] !== undefined)
+  // If the generation row is lost, use the newest generation that has a marks row.
   const generation =
-    sound.find(([key]) => key.equals(GENERATION_KEY))?.[1].readUInt32BE() ??
-    sound.findLast(([key]) => key[0] === Section.marks)?.[0].readUInt32BE(1) ??
+    liveRows.find(([key]) => key.equals(GENERATION_KEY))?.[1].readUInt32BE() ??
+    liveRows.findLast(([key]) => key[0] === Section.marks)?.[0].readUInt32BE(1) ??
     1
   const nodes = new Map<string, Node | undefined>()
   const events: Event[] = []
@@ -67,19 +66,19 @@ export async function readOldRemains(folder: string): Promise<Remains> {
     else if (key?.[0] === Section.marks) marks = value && decodeStateMetadata(value)
     else if (key !== undefined && value !== undefined) events.push(...(unlessDamaged(() => decodeEvents(value)) ?? []))
   }
-  const raftRows = sound.filter(([key]) => key[0] === RAFT_SECTION)
+  const raftRows = liveRows.filter(([key]) => key[0] === RAFT_SECTION)
   const entries: Entry[] = []
   for (const page of raftRows.filter(isPage)) addEntries(entries, unlessDamaged(() => entriesOfPage(page)) ?? [])
-  const facts = unlessDamaged(() => readRaftRows(raftRows.filter((row) => !isPage(row))))?.raft ?? {}
-  return { nodes, hasAllNodes: false, marks, events, entries, steps: new Map(), facts, lost }
+  const metadata = unlessDamaged(() => readRaftRows(raftRows.filter((row) => !isPage(row))))?.raft ?? {}
+  return { nodes, hasAllNodes: false, marks, events, entries, steps: new Map(), metadata, lost }
 }
 
-/** Lays the whole batches of the ring over what LevelDB had, as far as they are newer. */
+/** Applies the ring file's complete batches that are newer than LevelDB's rows. */
 async function withRing(files: SalvagedFiles, folder: string): Promise<SalvagedFiles> {
   const bytes = await readFile(join(folder, RING_FILE)).catch((error: NodeJS.ErrnoException) => error)
-  if (isOfProcess(bytes)) throw bytes
+  if (isProcessError(bytes)) throw bytes
   if (bytes instanceof Error) return bytes.code === 'ENOENT' ? files : { ...files, lost: files.lost + 1 }
-  const { batches, damagedAt } = readSectors(bytes, countIn(files.rows.get(COUNT_KEY.toString('latin1'))) ?? 0)
+  const { batches, damagedAt } = readSectors(bytes, parseWriteCount(files.rows.get(COUNT_KEY.toString('latin1'))) ?? 0)
   const rows = new Map(files.rows)
   for (const row of batches.flatMap((batch) => batch.rows)) {
     rows.set(row.key.toString('latin1'), row.type === 'put' ? row.value : undefined)

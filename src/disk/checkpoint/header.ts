@@ -1,38 +1,39 @@
 /**
- * The rows of a checkpoint that are JSON: its head, and one for each block of past events.
+ * The checkpoint's header row, and the names of generation folders.
  *
- * Owns: their shapes, and the name of the folder. The head stands under the key of the marks, and a block under that of its first event.
+ * The header and the rows that describe history blocks are JSON. The header is stored under `STATE_METADATA_KEY`, and a block under the key of its
+ * first event.
  */
 
 import type { Membership } from '../../raft/types.ts'
 import { TreeChecksum, type TreeChecksumData } from '../../store/checksums/tree-checksum.ts'
 import type { StateMetadata } from '../../store/saving/rows.ts'
-import { firstOf, lastOf, type StoredBlock } from '../history/block.ts'
+import { firstIndexOf, lastIndexOf, type StoredBlock } from '../history/block.ts'
 import type { DeadlineCounts } from './deadlines.ts'
 
-export interface Head {
+export interface CheckpointHeader {
   readonly marks: StateMetadata
   /** As of the applied index. */
   readonly membership: Membership
-  /** Of the rows of nodes. */
+  /** The count and checksum of the node rows. */
   readonly nodes: TreeChecksumData
-  /** Of the rows of blocks. */
+  /** The count and checksum of the block rows. */
   readonly blocks: TreeChecksumData
-  /** Missing: nothing was renewed. */
+  /** Missing if no deadline was renewed. */
   readonly deadlines?: DeadlineCounts | undefined
 }
 
-export function folderOf(generation: number): string {
+export function generationFolder(generation: number): string {
   return `keys-${generation}`
 }
 
-/** The generations among the names of a folder. */
+/** The generation numbers in a folder listing. */
 export function generationsIn(names: readonly string[]): number[] {
   return names.flatMap((name) => (/^keys-\d+$/.test(name) ? [Number(name.slice(5))] : []))
 }
 
 export function proofOfBlocks(blocks: readonly StoredBlock[]): TreeChecksum {
   const proof = new TreeChecksum()
-  for (const block of blocks) proof.addVersion(firstOf(block), lastOf(block), block.checksum)
+  for (const block of blocks) proof.addVersion(firstIndexOf(block), lastIndexOf(block), block.checksum)
   return proof
 }

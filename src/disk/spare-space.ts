@@ -1,0 +1,127 @@
+/**
+ * Manages free disk space for work that needs a second copy of the keys: a new generation, a compaction or a scrub.
+ *
+ * Such jobs run one at a time, and none may fill the disk. `server/health/disk-space-rules.ts` stops the store from growing while there is
+ * still space for them.
+ */
+import { StoreError } from '../store/errors.ts'
+import type { DiskSpace } from './usage.ts'
+
+const MIB = 1024 * 1024
+const RESERVE_BYTES_MAX = 256 * MIB
+const RESERVE_FRACTION = 1 / 2
+/** The floor, as a fraction of the reserve. */
+const FLOOR_FRACTION = 1 / 4
+/** The compaction margin, as a fraction of the floor. */
+const COMPACTION_MARGIN_FRACTION = 1 / 8
+/** A copy that did not fit is retried once the free space has grown by this factor. */
+const RETRY_GROWTH_FACTOR = 17 / 16
+/** A copy is also retried after a backoff, since the store may have shrunk. The backoff doubles each time. */
+const BACKOFF_MS_MIN = 30_000
+const BACKOFF_MS_MAX = 600_000
+
+/** The space that the store leaves free for the log and the history, which grow even on deletes. */
+export function reserveOf(diskBytes: number): number {
+  return Math.min(RESERVE_BYTES_MAX, diskBytes * RESERVE_FRACTION)
+}
+
+/** The free space that only the log and checkpoints may use. */
+export function floorOf(diskBytes: number): number {
+  return reserveOf(diskBytes) * FLOOR_FRACTION
+}
+
+/** The space that a compaction must leave free. It is far below the floor, since a compaction reclaims space. */
+export function compactionMarginOf(diskBytes: number): number {
+  return floorOf(diskBytes) * COMPACTION_MARGIN_FRACTION
+}
+
+/** Call before writing `bytes` more bytes of a copy. @throws StoreError MUSTER_DISK_FAILED if they do not fit. */
+export type RequireSpace = (bytes: number) => Promise<void>
+
+export class SpareSpace {
+  readonly #getDiskSpace: () => Promise<DiskSpace | undefined>
+  /** Never rejects. */
+  #queue: Promise<unknown> = Promise.resolve()
+  #users = 0
+  /** The last copy that did not fit, with the free space at its start. */
+  #lastFailure: { readonly freeBytes: number; readonly atMs: number; readonly pauseMs: number } | undefined
+
+  /** @param getDiskSpace If it returns undefined, everything is assumed to fit. */
+  constructor(getDiskSpace: () => Promise<DiskSpace | undefined>) {
+    this.#getDiskSpace = getDiskSpace
+  }
+
+  get isInUse(): boolean {
+    return this.#users > 0
+  }
+
+  /** Another job is waiting, so the running job should hurry. */
+  get hasWaiters(): boolean {
+    return this.#users > 1
+  }
+
+  /** Whether the last copy did not fit and is still being retried. */
+  get isTooSmall(): boolean {
+    return this.#lastFailure !== undefined && performance.now() - this.#lastFailure.atMs < 2 * this.#lastFailure.pauseMs
+  }
+
+  runExclusive<T>(work: () => Promise<T>): Promise<T> {
+    this.#users += 1
+    const done = this.#queue.then(work).finally(() => {
+      this.#users -= 1
+    })
+    this.#queue = done.catch(() => {})
+    return done
+  }
+
+  /**
+   * Makes a checkpoint wait for the running jobs while space is short. Otherwise overwrites would create garbage faster than it can be
+   * compacted. A compaction that is queued in the meantime also runs first.
+   */
+  async waitIfShort(): Promise<void> {
+    while (this.isInUse) {
+      const space = await this.#getDiskSpace()
+      if (space === undefined || space.freeBytes >= reserveOf(space.allBytes)) return
+      await this.runExclusive(async () => {})
+    }
+  }
+
+  /** Whether a compaction may write this many bytes. */
+  async canFit(bytes: number): Promise<boolean> {
+    const space = await this.#getDiskSpace()
+    return space === undefined || space.freeBytes - bytes >= compactionMarginOf(space.allBytes)
+  }
+
+  /** Starts the space checks for a new generation. Its compressed size is not known in advance, so space is checked chunk by chunk. */
+  beginCopy(): RequireSpace {
+    let firstFreeBytes: number | undefined
+    let takenBytes = 0
+    return async (bytes) => {
+      const space = await this.runExclusive(this.#getDiskSpace)
+      if (space === undefined) return
+      firstFreeBytes ??= space.freeBytes
+      takenBytes += bytes
+      const last = this.#lastFailure
+      const atMs = performance.now()
+      const isTooSoon =
+        last !== undefined && atMs - last.atMs < last.pauseMs && firstFreeBytes < last.freeBytes * RETRY_GROWTH_FACTOR
+      if (isTooSoon) throw noSpaceError(firstFreeBytes)
+      // A small state may still be written on a large disk that other programs have nearly filled.
+      if (space.freeBytes - bytes >= Math.min(floorOf(space.allBytes), 4 * takenBytes)) return
+      const pauseMs = last === undefined ? BACKOFF_MS_MIN : Math.min(2 * last.pauseMs, BACKOFF_MS_MAX)
+      this.#lastFailure = { freeBytes: firstFreeBytes, atMs, pauseMs }
+      throw noSpaceError(firstFreeBytes)
+    }
+  }
+
+  onCopyDone(): void {
+    this.#lastFailure = undefined
+  }
+}
+
+function noSpaceError(freeBytes: number): StoreError {
+  return new StoreError(
+    'MUSTER_DISK_FAILED',
+    `cannot write a new copy of the keys: ${Math.round(freeBytes / MIB)} MiB of free disk space are not enough. Make room, or use a larger disk`,
+  )
+}
