@@ -28,14 +28,14 @@ export function connectTo(url: string, tls: PeerTls | undefined): Client {
   return openClient(url, tls, RESPONSE_BYTES_MAX, CONNECT_MS_MAX)
 }
 
-/** An abort destroys `client`, because undici ignores a request's signal while it connects. */
+/** Sends one request. An abort destroys `client`, because undici ignores a request's signal while it connects. */
 export async function send(client: Client, { signal, ...request }: PeerRequest): Promise<PeerResponse> {
   using _abort = addAbortListener(signal, () => void client.destroy(new Error('it did not answer in time')))
   const { statusCode, headers, body } = await client.request(request)
   return { status: statusCode, headers, text: await body.text() }
 }
 
-/** One request, on a connection of its own. */
+/** Sends one request on a new connection, and closes the connection. */
 export async function callPeer(url: string, tls: PeerTls | undefined, request: PeerRequest): Promise<PeerResponse> {
   request.signal.throwIfAborted()
   const client = connectTo(url, tls)

@@ -1,60 +1,71 @@
-/** The calls that members of one cluster make to each other: reports, hand-overs, vitals and comparisons. */
+/** Clients for the calls between members of one cluster: status reports, leadership transfer, vitals and data comparison. */
 import type { Client } from 'undici'
 import { type MemberId, memberId } from '../raft/types.ts'
 import { connectTo, type PeerRequest, send } from './call.ts'
-import { DIGEST_PATH, type Missed, parseDigest, type TreeDigest, VERDICT_PATH, type Verdict } from './comparison.ts'
+import {
+  COMPARISON_RESULT_PATH,
+  type ComparisonResult,
+  DIGEST_PATH,
+  type DigestAtIndex,
+  type DigestUnavailable,
+  parseDigest,
+} from './comparison.ts'
 import { PeerError } from './errors.ts'
-import { greetingHeaders, parseRefusal } from './handshake.ts'
+import { handshakeRequestHeaders, parseRejection } from './handshake.ts'
 import type { PeerIdentity, PeerTls } from './options.ts'
-import { HAND_OVER_PATH, type MemberReport, parseReport, REPORT_PATH } from './report.ts'
-import { parseVitals, type Vitals, vitalsPath } from './vitals.ts'
+import { HAND_OVER_PATH, type PeerReport, parseReport, REPORT_PATH } from './report.ts'
+import { type MemberVitals, parseVitals, vitalsPath } from './vitals.ts'
 
-const VERDICT_MS_MAX = 2000
+const COMPARISON_RESULT_TIMEOUT_MS = 2000
 
-export interface Caller {
+export interface LocalPeer {
   readonly identity: PeerIdentity
   readonly tls: PeerTls | undefined
 }
 
-/** Keeps a connection to one member, and opens it again after `close`. A method with `msMax` resolves with undefined if it fails. */
+/** Keeps a connection to one member, and reopens it after `close`. A method that takes `timeoutMs` resolves with undefined on failure. */
 export class PeerClient {
   readonly id: MemberId
   readonly urls: readonly string[]
-  readonly #caller: Caller
+  readonly #local: LocalPeer
   #client: Client | undefined
   #failures = 0
 
-  constructor(id: MemberId, urls: readonly string[], caller: Caller) {
+  constructor(id: MemberId, urls: readonly string[], local: LocalPeer) {
     this.id = id
     this.urls = urls
-    this.#caller = caller
+    this.#local = local
   }
 
-  report(sinceMs: number, msMax: number): Promise<MemberReport | undefined> {
-    return this.#within(msMax, { method: 'GET', path: `${REPORT_PATH}?since=${sinceMs}` }, parseReport)
+  report(sinceMs: number, timeoutMs: number): Promise<PeerReport | undefined> {
+    return this.#tryCall(timeoutMs, { method: 'GET', path: `${REPORT_PATH}?since=${sinceMs}` }, parseReport)
   }
 
-  /** The new leader. Null: no member could take over. */
-  handOver(msMax: number): Promise<MemberId | null | undefined> {
-    return this.#within(msMax, { method: 'POST', path: HAND_OVER_PATH }, (text) => {
+  /** Requests a leadership transfer. Resolves with the new leader, or with null if no member could take over. */
+  handOver(timeoutMs: number): Promise<MemberId | null | undefined> {
+    return this.#tryCall(timeoutMs, { method: 'POST', path: HAND_OVER_PATH }, (text) => {
       const { leader } = JSON.parse(text) as { readonly leader?: unknown }
       return leader === null ? null : memberId(String(leader))
     })
   }
 
-  exchange(vitals: Vitals, msMax: number): Promise<Vitals | undefined> {
-    return this.#within(msMax, { method: 'POST', path: vitalsPath(vitals) }, parseVitals)
+  exchange(vitals: MemberVitals, timeoutMs: number): Promise<MemberVitals | undefined> {
+    return this.#tryCall(timeoutMs, { method: 'POST', path: vitalsPath(vitals) }, parseVitals)
   }
 
-  /** Rejects without a valid response. */
-  digestAt(index: number, signal: AbortSignal): Promise<TreeDigest | Missed> {
+  /** Fetches the member's digest at a log index. Rejects if there is no valid response. */
+  digestAt(index: number, signal: AbortSignal): Promise<DigestAtIndex | DigestUnavailable> {
     const path = `${DIGEST_PATH}?index=${index}`
     return this.#call({ method: 'GET', path, signal }, (text) => parseDigest(text, index))
   }
 
-  /** It may not arrive. The next comparison sends another. */
-  async sendVerdict(verdict: Verdict): Promise<void> {
-    await this.#within(VERDICT_MS_MAX, { method: 'POST', path: VERDICT_PATH, body: JSON.stringify(verdict) }, String)
+  /** Best effort: if the result is lost, the next comparison sends another. */
+  async sendComparisonResult(result: ComparisonResult): Promise<void> {
+    await this.#tryCall(
+      COMPARISON_RESULT_TIMEOUT_MS,
+      { method: 'POST', path: COMPARISON_RESULT_PATH, body: JSON.stringify(result) },
+      String,
+    )
   }
 
   close(): void {
@@ -62,21 +73,25 @@ export class PeerClient {
     this.#client = undefined
   }
 
-  #within<T>(msMax: number, request: Omit<PeerRequest, 'signal'>, parse: (text: string) => T): Promise<T | undefined> {
-    return this.#call({ ...request, signal: AbortSignal.timeout(msMax) }, parse).catch(() => undefined)
+  #tryCall<T>(
+    timeoutMs: number,
+    request: Omit<PeerRequest, 'signal'>,
+    parse: (text: string) => T,
+  ): Promise<T | undefined> {
+    return this.#call({ ...request, signal: AbortSignal.timeout(timeoutMs) }, parse).catch(() => undefined)
   }
 
   /** Tries each URL once, beginning with the one that worked last. */
   async #call<T>(request: PeerRequest, parse: (text: string) => T): Promise<T> {
-    const { identity, tls } = this.#caller
-    const headers = greetingHeaders(identity, this.id)
+    const { identity, tls } = this.#local
+    const headers = handshakeRequestHeaders(identity, this.id)
     if (request.body !== undefined) headers['content-type'] = 'application/json'
     for (let tries = 1; ; tries += 1) {
       try {
         this.#client ??= connectTo(this.urls[this.#failures % this.urls.length] ?? '', tls)
         const { status, text } = await send(this.#client, { ...request, headers })
         if (status === 200) return parse(text)
-        const { code, message } = parseRefusal(status, text)
+        const { code, message } = parseRejection(status, text)
         throw new PeerError(code, message)
       } catch (error) {
         this.close()
@@ -87,16 +102,16 @@ export class PeerClient {
   }
 }
 
-/** A client for each other member, which follows changes of the membership. */
+/** Keeps one client for each other member, in step with membership changes. */
 export class PeerClients {
-  readonly #caller: Caller
+  readonly #local: LocalPeer
   readonly #clients = new Map<MemberId, PeerClient>()
 
-  constructor(caller: Caller) {
-    this.#caller = caller
+  constructor(local: LocalPeer) {
+    this.#local = local
   }
 
-  /** @param remotes The peer URLs of all other members, as they are now. */
+  /** @param remotes The current peer URLs of all other members. */
   of(remotes: ReadonlyMap<MemberId, readonly string[]>): ReadonlyMap<MemberId, PeerClient> {
     for (const [id, client] of this.#clients) {
       if (remotes.get(id)?.join() === client.urls.join()) continue
@@ -104,7 +119,7 @@ export class PeerClients {
       this.#clients.delete(id)
     }
     for (const [id, urls] of remotes) {
-      if (!this.#clients.has(id)) this.#clients.set(id, new PeerClient(id, urls, this.#caller))
+      if (!this.#clients.has(id)) this.#clients.set(id, new PeerClient(id, urls, this.#local))
     }
     return this.#clients
   }

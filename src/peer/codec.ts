@@ -1,13 +1,9 @@
 /**
- * Messages as frames, and frames as checked messages.
+ * Encodes Raft messages as frames, and decodes and validates received frames. `entry-section.ts` encodes the entries.
  *
- * Owns: the layout of a frame's content, the wire number of each kind, the check of every field received. Leaves to
- * others: the bytes of entries (`entry-section.ts`), and what messages mean.
- *
- * A frame is `u32 length of the rest · u32 length of the envelope · envelope · sections`. The envelope is msgpack: an
- * array of messages, each an array `[kind, term, …]`. Appends and proposes end in `origins, count, bytes` of their
- * section; the sections follow in the same order. `from` and `to` are not sent: they are those of the handshake, so
- * that no member can speak for another.
+ * A frame is `u32 length of the rest · u32 length of the envelope · envelope · sections`. The envelope is msgpack: an array of messages,
+ * each an array `[kind, term, …]`. Append and propose messages end with the `origins, count, bytes` of their section, and the sections
+ * follow in the same order. `from` and `to` are not sent. They come from the handshake, so that no member can impersonate another.
  */
 
 import assert from 'node:assert'
@@ -20,8 +16,8 @@ import { decodeEntries, decodeProposals, type EntrySection, encodeSection } from
 import { BadMessageError } from './errors.ts'
 import { FRAME_PREFIX_BYTES } from './frame.ts'
 
-/** Numbers of the kinds on the wire. Never reuse one. */
-const Wire = {
+/** The wire number of each message kind. Never reuse a number. */
+const WireKind = {
   preVote: 1,
   preVoteReply: 2,
   vote: 3,
@@ -43,7 +39,7 @@ const MEMBERS_MAX = 10_000
 
 const packr = new Packr({ useRecords: false })
 
-/** A frame as it goes to a socket: its parts in order. Sections are shared with the frames of other remotes. */
+/** An encoded frame, as buffers in write order. Sections are shared with the frames for other peers. */
 export interface Frame {
   readonly parts: readonly Buffer[]
   readonly bytes: number
@@ -52,17 +48,16 @@ export interface Frame {
 }
 
 /**
- * Encodes the messages of one turn.
+ * Encodes the messages of one replica iteration.
  *
- * A leader sends the same entries to each follower: a section that was encoded since `forget()` is used again. Two lists
- * are the same when they are equally long and begin and end with the same objects, since entries of one log are
- * contiguous and immutable.
+ * A leader sends the same entries to each follower, so encoded sections are cached until `clearCache()`. Two lists are equal if they have
+ * the same length and the same first and last objects, because the entries of one log are contiguous and immutable.
  */
 export class FrameEncoder {
   readonly #items: (readonly (Entry | Proposal)[])[] = []
   readonly #sections: EntrySection[] = []
 
-  /** Encodes messages to one remote. They must not hold an `installSnapshot`: that has a stream of its own. */
+  /** Encodes messages for one peer. They must not include an `installSnapshot`, which has its own stream. */
   encode(messages: readonly Message[]): Frame {
     const envelope: unknown[] = []
     const parts: Buffer[] = []
@@ -76,7 +71,7 @@ export class FrameEncoder {
         bytes += section.bytes.length
         appends++
         envelope.push([
-          Wire.append,
+          WireKind.append,
           message.term,
           message.prevIndex,
           message.prevTerm,
@@ -89,7 +84,7 @@ export class FrameEncoder {
         const section = this.#section(message.proposals)
         if (section.count > 0) parts.push(section.bytes)
         bytes += section.bytes.length
-        envelope.push([Wire.propose, message.term, section.origins, section.count, section.bytes.length])
+        envelope.push([WireKind.propose, message.term, section.origins, section.count, section.bytes.length])
       } else {
         envelope.push(toWire(message))
       }
@@ -102,8 +97,8 @@ export class FrameEncoder {
     return { parts, bytes, appends }
   }
 
-  /** Call it when a turn's frames are made: sections are kept alive until then. */
-  forget(): void {
+  /** Releases the cached sections. Call it after all frames of an iteration are encoded. */
+  clearCache(): void {
     this.#items.length = 0
     this.#sections.length = 0
   }
@@ -111,12 +106,12 @@ export class FrameEncoder {
   #section(items: readonly (Entry | Proposal)[]): EntrySection {
     if (items.length === 0) return NO_ENTRIES
     for (let i = 0; i < this.#items.length; i++) {
-      const known = this.#items[i]
+      const cached = this.#items[i]
       if (
-        known !== undefined &&
-        known.length === items.length &&
-        known[0] === items[0] &&
-        known[known.length - 1] === items[items.length - 1]
+        cached !== undefined &&
+        cached.length === items.length &&
+        cached[0] === items[0] &&
+        cached[cached.length - 1] === items[items.length - 1]
       ) {
         return this.#sections[i] as EntrySection
       }
@@ -136,25 +131,32 @@ type PlainMessage = Exclude<Message, { kind: 'append' } | { kind: 'propose' }>
 function toWire(message: PlainMessage): unknown[] {
   switch (message.kind) {
     case 'preVote':
-      return [Wire.preVote, message.term, message.lastIndex, message.lastTerm]
+      return [WireKind.preVote, message.term, message.lastIndex, message.lastTerm]
     case 'preVoteReply':
-      return [Wire.preVoteReply, message.term, message.granted]
+      return [WireKind.preVoteReply, message.term, message.granted]
     case 'vote':
-      return [Wire.vote, message.term, message.lastIndex, message.lastTerm, message.transfer]
+      return [WireKind.vote, message.term, message.lastIndex, message.lastTerm, message.transfer]
     case 'voteReply':
-      return [Wire.voteReply, message.term, message.granted]
+      return [WireKind.voteReply, message.term, message.granted]
     case 'appendReply':
-      return [Wire.appendReply, message.term, message.rejected, message.matchIndex, message.hintIndex, message.hintTerm]
+      return [
+        WireKind.appendReply,
+        message.term,
+        message.rejected,
+        message.matchIndex,
+        message.hintIndex,
+        message.hintTerm,
+      ]
     case 'heartbeat':
-      return [Wire.heartbeat, message.term, message.commitIndex, message.readRound, message.stampMs]
+      return [WireKind.heartbeat, message.term, message.commitIndex, message.readRound, message.stampMs]
     case 'heartbeatReply':
-      return [Wire.heartbeatReply, message.term, message.readRound]
+      return [WireKind.heartbeatReply, message.term, message.readRound]
     case 'readIndex':
-      return [Wire.readIndex, message.term, message.round]
+      return [WireKind.readIndex, message.term, message.round]
     case 'readIndexReply':
-      return [Wire.readIndexReply, message.term, message.round, message.index]
+      return [WireKind.readIndexReply, message.term, message.round, message.index]
     case 'timeoutNow':
-      return [Wire.timeoutNow, message.term]
+      return [WireKind.timeoutNow, message.term]
     case 'installSnapshot':
       return assert.fail('an installSnapshot travels with its rows, not on the message stream')
   }
@@ -190,7 +192,7 @@ export function decodeFrame(content: Buffer, from: MemberId, to: MemberId): Mess
 export function encodeInstallSnapshot(message: InstallSnapshot): Buffer {
   const { index, term, stampMs, membership } = message.snapshot
   return packr.pack([
-    Wire.installSnapshot,
+    WireKind.installSnapshot,
     message.term,
     index,
     term,
@@ -204,16 +206,17 @@ export function encodeInstallSnapshot(message: InstallSnapshot): Buffer {
 export function decodeInstallSnapshot(bytes: Buffer, from: MemberId, to: MemberId): InstallSnapshot {
   const fields = unpack(bytes)
   if (!Array.isArray(fields)) throw new BadMessageError('message', fields, 'an array of fields')
-  if (fields[0] !== Wire.installSnapshot) throw new BadMessageError('kind', fields[0], `${Wire.installSnapshot}`)
-  size(fields, 7, 'installSnapshot')
-  const term = count(fields[1], 'installSnapshot.term')
+  if (fields[0] !== WireKind.installSnapshot)
+    throw new BadMessageError('kind', fields[0], `${WireKind.installSnapshot}`)
+  checkFieldCount(fields, 7, 'installSnapshot')
+  const term = readUint(fields[1], 'installSnapshot.term')
   const snapshot: SnapshotMeta = {
-    index: count(fields[2], 'installSnapshot.index'),
-    term: count(fields[3], 'installSnapshot.snapshotTerm'),
-    stampMs: count(fields[4], 'installSnapshot.stampMs'),
+    index: readUint(fields[2], 'installSnapshot.index'),
+    term: readUint(fields[3], 'installSnapshot.snapshotTerm'),
+    stampMs: readUint(fields[4], 'installSnapshot.stampMs'),
     membership: {
-      voters: ids(fields[5], 'installSnapshot.voters', MEMBERS_MAX),
-      learners: ids(fields[6], 'installSnapshot.learners', MEMBERS_MAX),
+      voters: readMemberIds(fields[5], 'installSnapshot.voters', MEMBERS_MAX),
+      learners: readMemberIds(fields[6], 'installSnapshot.learners', MEMBERS_MAX),
     },
   }
   if (snapshot.term > term) {
@@ -226,7 +229,7 @@ export function decodeInstallSnapshot(bytes: Buffer, from: MemberId, to: MemberI
   return { kind: 'installSnapshot', from, to, term, snapshot }
 }
 
-/** Turns the arrays of one envelope into messages, taking sections from the frame as they are named. */
+/** Converts the arrays of one envelope into messages, and consumes the sections that they refer to. */
 class FrameReader {
   readonly #content: Buffer
   readonly #from: MemberId
@@ -240,95 +243,102 @@ class FrameReader {
     this.#to = to
   }
 
-  message(f: readonly unknown[]): Message {
+  message(fields: readonly unknown[]): Message {
     const from = this.#from
     const to = this.#to
-    const term = count(f[1], 'term')
-    switch (f[0]) {
-      case Wire.preVote: {
-        size(f, 4, 'preVote')
-        const lastIndex = count(f[2], 'preVote.lastIndex')
-        return { kind: 'preVote', from, to, term, lastIndex, lastTerm: countTo(f[3], term, 'preVote.lastTerm') }
+    const term = readUint(fields[1], 'term')
+    switch (fields[0]) {
+      case WireKind.preVote: {
+        checkFieldCount(fields, 4, 'preVote')
+        const lastIndex = readUint(fields[2], 'preVote.lastIndex')
+        return {
+          kind: 'preVote',
+          from,
+          to,
+          term,
+          lastIndex,
+          lastTerm: readUintUpTo(fields[3], term, 'preVote.lastTerm'),
+        }
       }
-      case Wire.preVoteReply:
-        size(f, 3, 'preVoteReply')
-        return { kind: 'preVoteReply', from, to, term, granted: flag(f[2], 'preVoteReply.granted') }
-      case Wire.vote: {
-        size(f, 5, 'vote')
-        const lastIndex = count(f[2], 'vote.lastIndex')
-        const lastTerm = countTo(f[3], term, 'vote.lastTerm')
-        return { kind: 'vote', from, to, term, lastIndex, lastTerm, transfer: flag(f[4], 'vote.transfer') }
+      case WireKind.preVoteReply:
+        checkFieldCount(fields, 3, 'preVoteReply')
+        return { kind: 'preVoteReply', from, to, term, granted: readBoolean(fields[2], 'preVoteReply.granted') }
+      case WireKind.vote: {
+        checkFieldCount(fields, 5, 'vote')
+        const lastIndex = readUint(fields[2], 'vote.lastIndex')
+        const lastTerm = readUintUpTo(fields[3], term, 'vote.lastTerm')
+        return { kind: 'vote', from, to, term, lastIndex, lastTerm, transfer: readBoolean(fields[4], 'vote.transfer') }
       }
-      case Wire.voteReply:
-        size(f, 3, 'voteReply')
-        return { kind: 'voteReply', from, to, term, granted: flag(f[2], 'voteReply.granted') }
-      case Wire.append: {
-        size(f, 8, 'append')
-        const prevIndex = count(f[2], 'append.prevIndex')
-        const prevTerm = countTo(f[3], prevIndex === 0 ? 0 : term, 'append.prevTerm')
-        const commitIndex = count(f[4], 'append.commitIndex')
-        const entries = this.#entries(f, prevIndex, prevTerm, term)
+      case WireKind.voteReply:
+        checkFieldCount(fields, 3, 'voteReply')
+        return { kind: 'voteReply', from, to, term, granted: readBoolean(fields[2], 'voteReply.granted') }
+      case WireKind.append: {
+        checkFieldCount(fields, 8, 'append')
+        const prevIndex = readUint(fields[2], 'append.prevIndex')
+        const prevTerm = readUintUpTo(fields[3], prevIndex === 0 ? 0 : term, 'append.prevTerm')
+        const commitIndex = readUint(fields[4], 'append.commitIndex')
+        const entries = this.#entries(fields, prevIndex, prevTerm, term)
         return { kind: 'append', from, to, term, prevIndex, prevTerm, entries, commitIndex }
       }
-      case Wire.appendReply: {
-        size(f, 6, 'appendReply')
-        const rejected = flag(f[2], 'appendReply.rejected')
-        const matchIndex = count(f[3], 'appendReply.matchIndex')
-        const hintIndex = countTo(f[4], rejected ? Number.MAX_SAFE_INTEGER : 0, 'appendReply.hintIndex')
-        const hintTerm = countTo(f[5], rejected ? Number.MAX_SAFE_INTEGER : 0, 'appendReply.hintTerm')
+      case WireKind.appendReply: {
+        checkFieldCount(fields, 6, 'appendReply')
+        const rejected = readBoolean(fields[2], 'appendReply.rejected')
+        const matchIndex = readUint(fields[3], 'appendReply.matchIndex')
+        const hintIndex = readUintUpTo(fields[4], rejected ? Number.MAX_SAFE_INTEGER : 0, 'appendReply.hintIndex')
+        const hintTerm = readUintUpTo(fields[5], rejected ? Number.MAX_SAFE_INTEGER : 0, 'appendReply.hintTerm')
         return { kind: 'appendReply', from, to, term, rejected, matchIndex, hintIndex, hintTerm }
       }
-      case Wire.heartbeat: {
-        size(f, 5, 'heartbeat')
-        const commitIndex = count(f[2], 'heartbeat.commitIndex')
-        const readRound = count(f[3], 'heartbeat.readRound')
-        const stampMs = count(f[4], 'heartbeat.stampMs')
+      case WireKind.heartbeat: {
+        checkFieldCount(fields, 5, 'heartbeat')
+        const commitIndex = readUint(fields[2], 'heartbeat.commitIndex')
+        const readRound = readUint(fields[3], 'heartbeat.readRound')
+        const stampMs = readUint(fields[4], 'heartbeat.stampMs')
         return { kind: 'heartbeat', from, to, term, commitIndex, readRound, stampMs }
       }
-      case Wire.heartbeatReply:
-        size(f, 3, 'heartbeatReply')
-        return { kind: 'heartbeatReply', from, to, term, readRound: count(f[2], 'heartbeatReply.readRound') }
-      case Wire.propose: {
-        size(f, 5, 'propose')
-        const items = count(f[3], 'propose.count')
-        const origins = ids(f[2], 'propose.origins', items)
-        const proposals = decodeProposals(this.#section(f[4], 'propose.bytes'), items, origins)
+      case WireKind.heartbeatReply:
+        checkFieldCount(fields, 3, 'heartbeatReply')
+        return { kind: 'heartbeatReply', from, to, term, readRound: readUint(fields[2], 'heartbeatReply.readRound') }
+      case WireKind.propose: {
+        checkFieldCount(fields, 5, 'propose')
+        const items = readUint(fields[3], 'propose.count')
+        const origins = readMemberIds(fields[2], 'propose.origins', items)
+        const proposals = decodeProposals(this.#section(fields[4], 'propose.bytes'), items, origins)
         return { kind: 'propose', from, to, term, proposals }
       }
-      case Wire.readIndex:
-        size(f, 3, 'readIndex')
-        return { kind: 'readIndex', from, to, term, round: count(f[2], 'readIndex.round') }
-      case Wire.readIndexReply: {
-        size(f, 4, 'readIndexReply')
-        const round = count(f[2], 'readIndexReply.round')
-        return { kind: 'readIndexReply', from, to, term, round, index: count(f[3], 'readIndexReply.index') }
+      case WireKind.readIndex:
+        checkFieldCount(fields, 3, 'readIndex')
+        return { kind: 'readIndex', from, to, term, round: readUint(fields[2], 'readIndex.round') }
+      case WireKind.readIndexReply: {
+        checkFieldCount(fields, 4, 'readIndexReply')
+        const round = readUint(fields[2], 'readIndexReply.round')
+        return { kind: 'readIndexReply', from, to, term, round, index: readUint(fields[3], 'readIndexReply.index') }
       }
-      case Wire.timeoutNow:
-        size(f, 2, 'timeoutNow')
+      case WireKind.timeoutNow:
+        checkFieldCount(fields, 2, 'timeoutNow')
         return { kind: 'timeoutNow', from, to, term }
       default:
-        throw new BadMessageError('kind', f[0], 'a kind that may travel on the message stream')
+        throw new BadMessageError('kind', fields[0], 'a kind that may travel on the message stream')
     }
   }
 
-  /** Every byte of the frame must have been named. */
+  /** Checks that the envelope accounts for every byte of the frame. */
   end(): void {
     if (this.#at !== this.#content.length) {
       throw new BadMessageError('frame', `${this.#content.length} bytes`, `${this.#at} bytes, as the envelope says`)
     }
   }
 
-  #entries(f: readonly unknown[], prevIndex: number, prevTerm: number, term: number): readonly Entry[] {
-    const items = count(f[6], 'append.count')
-    const origins = ids(f[5], 'append.origins', items)
-    return decodeEntries(this.#section(f[7], 'append.bytes'), items, origins, prevIndex, prevTerm, term)
+  #entries(fields: readonly unknown[], prevIndex: number, prevTerm: number, term: number): readonly Entry[] {
+    const items = readUint(fields[6], 'append.count')
+    const origins = readMemberIds(fields[5], 'append.origins', items)
+    return decodeEntries(this.#section(fields[7], 'append.bytes'), items, origins, prevIndex, prevTerm, term)
   }
 
   #section(bytes: unknown, field: string): Buffer {
-    const length = countTo(bytes, this.#content.length - this.#at, field)
+    const length = readUintUpTo(bytes, this.#content.length - this.#at, field)
     const start = this.#at
     this.#at += length
-    // The log keeps these bytes, and counts no others.
+    // The log retains this buffer and counts only these bytes, so it must not keep a larger buffer alive.
     return unpooled(this.#content.subarray(start, this.#at))
   }
 }
@@ -341,29 +351,29 @@ function unpack(bytes: Buffer): unknown {
   }
 }
 
-function size(fields: readonly unknown[], want: number, name: string): void {
-  if (fields.length !== want) throw new BadMessageError(name, `${fields.length} fields`, `${want} fields`)
+function checkFieldCount(fields: readonly unknown[], expected: number, name: string): void {
+  if (fields.length !== expected) throw new BadMessageError(name, `${fields.length} fields`, `${expected} fields`)
 }
 
-function count(value: unknown, field: string): number {
+function readUint(value: unknown, field: string): number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 0) {
     throw new BadMessageError(field, value, 'a safe integer, 0 or more')
   }
   return value
 }
 
-function countTo(value: unknown, max: number, field: string): number {
-  const checked = count(value, field)
+function readUintUpTo(value: unknown, max: number, field: string): number {
+  const checked = readUint(value, field)
   if (checked > max) throw new BadMessageError(field, value, `at most ${max}`)
   return checked
 }
 
-function flag(value: unknown, field: string): boolean {
+function readBoolean(value: unknown, field: string): boolean {
   if (typeof value !== 'boolean') throw new BadMessageError(field, value, 'true or false')
   return value
 }
 
-function ids(value: unknown, field: string, countMax: number): MemberId[] {
+function readMemberIds(value: unknown, field: string, countMax: number): MemberId[] {
   if (!Array.isArray(value)) throw new BadMessageError(field, value, 'an array of member ids')
   if (value.length > countMax) throw new BadMessageError(field, `${value.length} ids`, `at most ${countMax} ids`)
   for (const id of value as unknown[]) {

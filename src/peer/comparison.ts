@@ -1,11 +1,9 @@
 /**
- * Comparing data over the peer port: what is asked and answered, and the routes that answer.
+ * Wire formats and routes for comparing the data of members over the peer port. `server/health/consistency-check.ts` computes the digests
+ * and acts on differences.
  *
- * Owns: the shapes on the wire, the check of everything received. Leaves to others: digests, and what a difference means
- * (`server/health/consistency-check.ts`); asking (`client.ts`).
- *
- * `GET …/digest?index=N` is answered when the tree at that index is digested, which may take a while; who hangs up wants it no
- * more. `POST …/verdict` tells what a comparison came to. A digest that covers something else needs another path.
+ * `GET …/digest?index=N` responds once the tree at that index is hashed, which may take a while. Closing the connection cancels it. `POST
+ * …/verdict` delivers the result of a comparison. A digest that covers different data needs a new path.
  */
 
 import type { FastifyInstance } from 'fastify'
@@ -15,56 +13,56 @@ import type { MemberId } from '../raft/types.ts'
 import { MEMBER_ID } from './schemas.ts'
 
 export const DIGEST_PATH = '/muster/v1/peer/digest'
-export const VERDICT_PATH = '/muster/v1/peer/verdict'
+export const COMPARISON_RESULT_PATH = '/muster/v1/peer/verdict'
 
-const VERDICT_BYTES_MAX = 64 * 1024
+const RESULT_BYTES_MAX = 64 * 1024
 const SUMS_MAX = 1024
-const VERDICT = v.object({ index: COUNT, groups: v.array(v.array(MEMBER_ID)) })
+const COMPARISON_RESULT = v.object({ index: COUNT, groups: v.array(v.array(MEMBER_ID)) })
 
-/** What a member holds at one index of the log. */
-export interface TreeDigest {
+/** The digest of a member's data at one log index. */
+export interface DigestAtIndex {
   readonly index: number
   /** SHA-256, hex. */
   readonly digest: string
-  /** Sums on the way, for finding where two trees part (`store/checksums/checksum-samples.ts`). */
+  /** Intermediate checksums, for locating where two trees diverge (`store/checksums/checksum-samples.ts`). */
   readonly spacing: number
   readonly sums: readonly number[]
 }
 
-/** There is no digest: the member had already `passed` that index, or is `behind` and did not come to it in time. */
-export type Missed = 'passed' | 'behind'
+/** Why there is no digest: the member had already `passed` the index, or is `behind` and did not reach it in time. */
+export type DigestUnavailable = 'passed' | 'behind'
 
-/** What a comparison came to. */
-export interface Verdict {
+/** The result of comparing the members' digests. */
+export interface ComparisonResult {
   readonly index: number
-  /** The members that were compared, those with equal data together. */
+  /** The compared members, grouped by equal data. */
   readonly groups: readonly (readonly MemberId[])[]
 }
 
-/** The member behind the port. */
+/** The member's operations that these routes call. */
 export interface ComparisonPort {
   /** Rejects when `signal` is aborted. */
-  digestAt(index: number, signal: AbortSignal): Promise<TreeDigest | Missed>
-  judged(verdict: Verdict): void
+  digestAt(index: number, signal: AbortSignal): Promise<DigestAtIndex | DigestUnavailable>
+  onComparisonResult(result: ComparisonResult): void
 }
 
 export function serveComparisons(routes: FastifyInstance, port: ComparisonPort): void {
   routes.addContentTypeParser('application/json', { parseAs: 'string' }, (_, body, done) => done(null, body))
   routes.get(DIGEST_PATH, async (request, reply) => {
     const index = Number((request.query as Record<string, unknown>).index)
-    const gone = new AbortController()
-    reply.raw.once('close', () => gone.abort())
-    const answer = await port.digestAt(parseWith(COUNT, index), gone.signal)
-    return JSON.stringify(typeof answer === 'string' ? { missed: answer } : answer)
+    const disconnected = new AbortController()
+    reply.raw.once('close', () => disconnected.abort())
+    const digest = await port.digestAt(parseWith(COUNT, index), disconnected.signal)
+    return JSON.stringify(typeof digest === 'string' ? { missed: digest } : digest)
   })
-  routes.post(VERDICT_PATH, { bodyLimit: VERDICT_BYTES_MAX }, async (request) => {
-    port.judged(parseWith(VERDICT, JSON.parse(String(request.body))))
+  routes.post(COMPARISON_RESULT_PATH, { bodyLimit: RESULT_BYTES_MAX }, async (request) => {
+    port.onComparisonResult(parseWith(COMPARISON_RESULT, JSON.parse(String(request.body))))
     return '{}'
   })
 }
 
-/** Throws when this is no response about `index`. */
-export function parseDigest(text: string, index: number): TreeDigest | Missed {
+/** Throws if the text is not a valid response for `index`. */
+export function parseDigest(text: string, index: number): DigestAtIndex | DigestUnavailable {
   const digest = v.object({
     index: v.literal(index),
     digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),

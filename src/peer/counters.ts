@@ -1,16 +1,14 @@
 /**
- * What went over the wire, per remote and in total.
- *
- * Owns: the records. Leaves to others: rendering them (`platform/metrics.ts`, `/v2/stats`).
+ * Counters of peer traffic, per peer and in total. `platform/metrics.ts` and `/v2/stats` render them.
  */
 import { exponentialBuckets, Histogram } from 'prom-client'
 import type { MemberId } from '../raft/types.ts'
 
-/** Counts since the process started. Mutable: `remote.ts` and `server.ts` add to it. */
+/** Counts since the process started. `remote-peer.ts` and `server.ts` increment them in place. */
 export interface TrafficCounters {
   sentMessages: number
   sentBytes: number
-  /** Messages that were never handed to a socket: no stream, queue full, frame too long. */
+  /** Messages that were never written to a socket, because there was no stream, the queue was full or the frame was too long. */
   droppedMessages: number
   sentAppends: number
   receivedMessages: number
@@ -18,10 +16,10 @@ export interface TrafficCounters {
   receivedAppends: number
 }
 
-/** The records of all remotes. */
+/** The traffic counters of all peers. */
 export class PeerCounters {
-  readonly total: TrafficCounters = noTraffic()
-  /** By the label `To`. One is measured each second while a stream stands. */
+  readonly total: TrafficCounters = zeroCounters()
+  /** Round-trip times, labelled by `To`. One is measured each second while a stream is open. */
   readonly roundTrips = new Histogram({
     name: 'etcd_network_peer_round_trip_time_seconds',
     help: 'Round-trip time to another member.',
@@ -31,29 +29,31 @@ export class PeerCounters {
   })
   readonly #byId = new Map<MemberId, TrafficCounters>()
 
-  /** The record of `id`, made when missing. For members and guests only, until they are forgotten: nothing else bounds the map. */
+  /**
+   * Returns the counters of `id`, creating them if needed. Call it only for connected or listed peers, because nothing else bounds the map.
+   */
   of(id: MemberId): TrafficCounters {
     let found = this.#byId.get(id)
     if (found === undefined) {
-      found = noTraffic()
+      found = zeroCounters()
       this.#byId.set(id, found)
     }
     return found
   }
 
-  /** Forgets one remote. */
+  /** Deletes the counters of one peer. */
   forget(id: MemberId): void {
     this.#byId.delete(id)
     this.roundTrips.remove(id)
   }
 
-  /** Forgets remotes that are members no more. */
+  /** Deletes the counters of peers that are no longer members. */
   keepOnly(ids: { has(id: MemberId): boolean }): void {
     for (const id of this.#byId.keys()) if (!ids.has(id)) this.forget(id)
   }
 }
 
-function noTraffic(): TrafficCounters {
+function zeroCounters(): TrafficCounters {
   return {
     sentMessages: 0,
     sentBytes: 0,

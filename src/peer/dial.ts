@@ -1,8 +1,8 @@
 /**
- * One attempt to open a stream: connect, ask for the upgrade, read the answer.
+ * Makes one attempt to open a stream to a peer: connects, requests the upgrade and classifies the response.
  *
- * Owns: the use of undici, the deadline of an attempt, telling refusals apart. Leaves to others: when to try, and where
- * (`remote.ts`). A `Client` serves one attempt; after the upgrade the socket is no longer its own.
+ * `remote-peer.ts` decides when and where to dial. Each undici `Client` serves one attempt, and no longer owns the socket after the
+ * upgrade.
  */
 
 import type { IncomingHttpHeaders } from 'node:http'
@@ -14,21 +14,21 @@ import type { MemberId } from '../raft/types.ts'
 import { PeerError } from './errors.ts'
 import {
   agreedLevelIn,
-  checkConsent,
-  greetingHeaders,
-  parseRefusal,
+  checkHandshakeResponse,
+  handshakeRequestHeaders,
+  parseRejection,
   STREAM_PATH,
   STREAM_PROTOCOL,
 } from './handshake.ts'
 import type { PeerIdentity, PeerTls } from './options.ts'
 
-/** Bytes read of an answer that is no upgrade. */
-const ANSWER_BYTES_MAX = 8 * 1024
-/** Codes of a connection that the other end closed before it answered. */
-const HANG_UPS: readonly string[] = ['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET']
+/** The most bytes that are read of a response that is not an upgrade. */
+const RESPONSE_BYTES_MAX = 8 * 1024
+/** Error codes of a connection that the other end closed before it responded. */
+const CONNECTION_CLOSED_CODES: readonly string[] = ['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET']
 
-/** What came of an attempt. `MUSTER_PEER_REFUSED`: the machine answered that nobody listens there. */
-export type DialAnswer = { readonly socket: Duplex; readonly agreedLevel: number } | { readonly error: PeerError }
+/** The result of one attempt. `MUSTER_PEER_REFUSED` means that the connection was refused (ECONNREFUSED). */
+export type DialResult = { readonly socket: Duplex; readonly agreedLevel: number } | { readonly error: PeerError }
 
 export interface DialOptions {
   readonly url: string
@@ -39,53 +39,53 @@ export interface DialOptions {
 }
 
 /**
- * Dials once. `done` is called once, never before this returns, and not at all after the returned function was called,
- * which gives the attempt up.
+ * Dials once, and returns a function that cancels the attempt. `done` is called once, always asynchronously, and never after a
+ * cancellation.
  */
-export function dial(options: DialOptions, done: (answer: DialAnswer) => void): () => void {
+export function dial(options: DialOptions, done: (result: DialResult) => void): () => void {
   const { url, to, identity, timeoutMs, tls } = options
   let client: Client | undefined
   let deadline: NodeJS.Timeout | undefined
-  let isOver = false
-  const finish = (answer: DialAnswer | undefined): void => {
-    if (isOver) return
-    isOver = true
+  let isDone = false
+  const finish = (result: DialResult | undefined): void => {
+    if (isDone) return
+    isDone = true
     clearTimeout(deadline)
     client?.destroy().catch(() => {})
-    if (answer !== undefined) done(answer)
+    if (result !== undefined) done(result)
   }
   let status = 0
-  const answer: Buffer[] = []
+  const bodyChunks: Buffer[] = []
   const handler: Dispatcher.DispatchHandler = {
     onRequestStart() {},
     onRequestUpgrade(_controller, _status, headers: IncomingHttpHeaders, socket) {
-      const refusal = checkConsent(headers, identity, to)
-      if (isOver || refusal !== undefined) socket.destroy()
-      if (refusal === undefined) finish({ socket, agreedLevel: agreedLevelIn(headers) })
-      else finish({ error: new PeerError(refusal.code, `${url} is not the expected member: ${refusal.message}`) })
+      const rejection = checkHandshakeResponse(headers, identity, to)
+      if (isDone || rejection !== undefined) socket.destroy()
+      if (rejection === undefined) finish({ socket, agreedLevel: agreedLevelIn(headers) })
+      else finish({ error: new PeerError(rejection.code, `${url} is not the expected member: ${rejection.message}`) })
     },
     onResponseStart(_controller, statusCode) {
       status = statusCode
     },
     onResponseData(_controller, chunk) {
-      answer.push(chunk)
+      bodyChunks.push(chunk)
     },
     onResponseEnd() {
-      const refusal = parseRefusal(status, Buffer.concat(answer).toString('utf8'))
-      finish({ error: new PeerError(refusal.code, `${url} refused us: ${refusal.message}`) })
+      const rejection = parseRejection(status, Buffer.concat(bodyChunks).toString('utf8'))
+      finish({ error: new PeerError(rejection.code, `${url} refused us: ${rejection.message}`) })
     },
     onResponseError(_controller, error) {
       finish({ error: connectError(url, error, tls) })
     },
   }
   const connect = (): void => {
-    if (isOver) return
+    if (isDone) return
     deadline = setTimeout(() => {
       finish({ error: new PeerError('MUSTER_PEER_UNREACHABLE', `${url} did not answer within ${timeoutMs} ms`) })
     }, timeoutMs)
     client = openClient(url, tls)
     client.dispatch(
-      { path: STREAM_PATH, method: 'GET', upgrade: STREAM_PROTOCOL, headers: greetingHeaders(identity, to) },
+      { path: STREAM_PATH, method: 'GET', upgrade: STREAM_PROTOCOL, headers: handshakeRequestHeaders(identity, to) },
       handler,
     )
   }
@@ -97,21 +97,21 @@ export function dial(options: DialOptions, done: (answer: DialAnswer) => void): 
 }
 
 /**
- * A client for one request. Throws when `url` is not of the form `http(s)://host:port`. Its owner keeps the time.
+ * Creates a client for one request. The caller enforces timeouts. Throws if `url` is not of the form `http(s)://host:port`.
  *
- * @param connectMsMax Closes a socket that is still connecting, which `destroy` leaves open. 0: no limit.
+ * @param connectMsMax Closes a socket that is still connecting, which `destroy` leaves open. 0 means no limit.
  */
 export function openClient(
   url: string,
   tls: PeerTls | undefined,
-  answerBytesMax = ANSWER_BYTES_MAX,
+  responseBytesMax = RESPONSE_BYTES_MAX,
   connectMsMax = 0,
 ): Client {
   return new Client(url, {
     allowH2: false,
     headersTimeout: 0,
     bodyTimeout: 0,
-    maxResponseSize: answerBytesMax,
+    maxResponseSize: responseBytesMax,
     connect: {
       ...(url.startsWith('https:') ? verifyingOptions(tls?.connectOptions()) : {}),
       lookup: dnsCache.lookup,
@@ -121,7 +121,7 @@ export function openClient(
   })
 }
 
-/** Names a failure of the socket. With several addresses all must have refused. */
+/** Classifies a socket error. If the host has several addresses, it counts as refused only if all of them refused. */
 export function connectError(url: string, error: Error, tls: PeerTls | undefined): PeerError {
   const reason = tls?.explain(error)
   if (reason !== undefined) {
@@ -131,11 +131,16 @@ export function connectError(url: string, error: Error, tls: PeerTls | undefined
   const isRefused = causes.every((cause) => (cause as NodeJS.ErrnoException).code === 'ECONNREFUSED')
   return isRefused
     ? new PeerError('MUSTER_PEER_REFUSED', `nobody listens at ${url}`, error)
-    : new PeerError('MUSTER_PEER_UNREACHABLE', `cannot reach ${url}: ${error.message}${hintOf(url, error)}`, error)
+    : new PeerError(
+        'MUSTER_PEER_UNREACHABLE',
+        `cannot reach ${url}: ${error.message}${certificateHint(url, error)}`,
+        error,
+      )
 }
 
-/** Who refuses our certificate says so only to its own log: TLS 1.3 lets it look when we have begun to talk already. */
-function hintOf(url: string, error: Error): string {
-  if (!url.startsWith('https:') || !HANG_UPS.includes(String((error as NodeJS.ErrnoException).code))) return ''
+/** Under TLS 1.3 the peer checks our certificate after we have started sending, so the reason for a rejection appears only in its log. */
+function certificateHint(url: string, error: Error): string {
+  if (!url.startsWith('https:') || !CONNECTION_CLOSED_CODES.includes(String((error as NodeJS.ErrnoException).code)))
+    return ''
   return ' (if it refuses our certificate, its log says why)'
 }

@@ -1,25 +1,24 @@
 /**
- * Entries and proposals as bytes: the bulk of what members send each other.
+ * The binary encoding of entries and proposals, which are most of the traffic between members. `codec.ts` encodes the enclosing message.
  *
- * Owns: the layout below and the checks on each field. Leaves to others: the message around it (`codec.ts`).
+ * For each entry, a section holds a 35-byte little-endian header and then the data:
  *
- * A section holds for each entry 35 bytes, little endian, then its data:
+ * kind u8 · origin u16 (position in the table of origins) · term f64 · stampMs f64 · seq f64 · checksum u32 · length u32
  *
- *     kind u8 · origin u16 (position in the table of origins) · term f64 · stampMs f64 · seq f64 · checksum u32 · length u32
- *
- * A proposal is an entry whose term and stamp are 0. The index is not sent: an append names the index before its first.
+ * A proposal is encoded as an entry whose term and timestamp are 0. Indexes are not sent, because an append carries the index that precedes
+ * its first entry.
  */
 import { crc32 } from 'node:zlib'
 import { type Entry, EntryKind, type MemberId, type Proposal } from '../raft/types.ts'
 import { BadMessageError } from './errors.ts'
 
-const HEAD_BYTES = 35
+const HEADER_BYTES = 35
 const ORIGINS_MAX = 0xffff
 
-/** Encoded entries or proposals. Immutable: one section goes into the frames of several remotes. */
+/** Encoded entries or proposals. A section is immutable, because the frames for several peers share it. */
 export interface EntrySection {
   readonly count: number
-  /** Who proposed them, each once. */
+  /** The distinct members that proposed the entries. */
   readonly origins: readonly MemberId[]
   readonly bytes: Buffer
 }
@@ -27,7 +26,7 @@ export interface EntrySection {
 /** Encodes entries (with term and stamp) or proposals (without). The data is copied. */
 export function encodeSection(items: readonly (Entry | Proposal)[]): EntrySection {
   let size = 0
-  for (const item of items) size += HEAD_BYTES + item.data.length
+  for (const item of items) size += HEADER_BYTES + item.data.length
   const bytes = Buffer.allocUnsafe(size)
   const view = new DataView(bytes.buffer, bytes.byteOffset, size)
   const origins: MemberId[] = []
@@ -46,15 +45,15 @@ export function encodeSection(items: readonly (Entry | Proposal)[]): EntrySectio
     view.setFloat64(at + 19, item.seq, true)
     view.setUint32(at + 27, item.checksum, true)
     view.setUint32(at + 31, data.length, true)
-    bytes.set(data, at + HEAD_BYTES)
-    at += HEAD_BYTES + data.length
+    bytes.set(data, at + HEADER_BYTES)
+    at += HEADER_BYTES + data.length
   }
   return { count: items.length, origins, bytes }
 }
 
 /**
- * Decodes the entries of an append and checks them: they follow `prevIndex`, terms do not fall and do not pass `term`,
- * stamps do not fall. Data are views of `bytes`. Throws a BadMessageError.
+ * Decodes and validates the entries of an append. They follow `prevIndex`, terms never decrease or exceed `term`, and timestamps never
+ * decrease. Entry data are views of `bytes`. Throws a BadMessageError.
  */
 export function decodeEntries(
   bytes: Buffer,
@@ -102,7 +101,7 @@ export function decodeProposals(bytes: Buffer, count: number, origins: readonly 
   const proposals: Proposal[] = []
   for (let i = 0; i < count; i++) {
     reader.next()
-    // A noop is a leader's own: nobody asks for one.
+    // Only a leader creates a noop, so it is never proposed.
     if (reader.kind === EntryKind.noop) throw new BadMessageError('proposal.kind', reader.kind, 'a command or a change')
     if (reader.term !== 0) throw new BadMessageError('proposal.term', reader.term, '0')
     if (reader.stampMs !== 0) throw new BadMessageError('proposal.stampMs', reader.stampMs, '0')
@@ -118,7 +117,7 @@ export function decodeProposals(bytes: Buffer, count: number, origins: readonly 
   return proposals
 }
 
-/** Reads one entry after the other; never past the end. Checks what entries and proposals share. */
+/** Reads entries sequentially with bounds checks, and validates the fields that entries and proposals share. */
 class SectionReader {
   kind: EntryKind = 0
   origin: MemberId
@@ -143,8 +142,8 @@ class SectionReader {
   next(): void {
     const view = this.#view
     const at = this.#at
-    if (this.#bytes.length - at < HEAD_BYTES) {
-      throw new BadMessageError('entry', `${this.#bytes.length - at} bytes`, `${HEAD_BYTES} bytes or more`)
+    if (this.#bytes.length - at < HEADER_BYTES) {
+      throw new BadMessageError('entry', `${this.#bytes.length - at} bytes`, `${HEADER_BYTES} bytes or more`)
     }
     const kind = view.getUint8(at)
     if (kind > 2) throw new BadMessageError('entry.kind', kind, 'a known kind')
@@ -155,13 +154,13 @@ class SectionReader {
       throw new BadMessageError('entry.seq', seq, 'a safe integer, 0 or more')
     }
     const length = view.getUint32(at + 31, true)
-    const start = at + HEAD_BYTES
+    const start = at + HEADER_BYTES
     if (length > this.#bytes.length - start) {
       throw new BadMessageError('entry.data', `${length} bytes`, `at most ${this.#bytes.length - start} bytes`)
     }
     const data = this.#bytes.subarray(start, start + length)
     const checksum = view.getUint32(at + 27, true)
-    // Here, and not only where it is applied: what was damaged on its way must not get into anybody's log.
+    // Checked on receipt as well as on apply, so that data damaged in transit never enter a log.
     if (crc32(data) !== checksum) throw new BadMessageError('entry.checksum', checksum, 'that of the data')
     this.kind = kind as EntryKind
     this.origin = origin

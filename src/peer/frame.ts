@@ -1,29 +1,28 @@
 /**
- * Frames: where one message batch ends and the next begins.
+ * Splits a byte stream into length-prefixed frames. `codec.ts` decodes their contents.
  *
- * Owns: the length prefix (u32, little endian, counts what follows it), its limit, incremental decoding. Leaves to
- * others: what is inside (`codec.ts`). An empty frame is a keep-alive.
+ * The prefix is a little-endian u32 that counts the bytes after it. An empty frame is a keep-alive.
  */
 import { PeerError } from './errors.ts'
 
 /** Bytes before the content. */
 export const FRAME_PREFIX_BYTES = 4
 
-/** The frame that says only "I am here". Never written to. */
+/** The empty keep-alive frame. The buffer is shared and must not be modified. */
 export const KEEP_ALIVE_FRAME: Buffer = Buffer.alloc(FRAME_PREFIX_BYTES)
 
 /**
- * Cuts a stream of chunks into frames.
+ * Splits a stream of chunks into frames.
  *
- * A frame that lies within one chunk is handed out as a view of it; one that spans several is copied once, into a
- * buffer of exactly its size. Neither is written to again, so contents may be kept.
+ * A frame within one chunk is returned as a view of that chunk. A frame that spans several is copied once, into a buffer of exactly its
+ * size. Neither buffer is reused, so the caller may keep the contents.
  */
 export class FrameDecoder {
   readonly #frameBytesMax: number
-  /** The prefix as far as it is known when a chunk ends inside it. */
+  /** The partial length prefix, when a chunk ends inside it. */
   readonly #prefix = Buffer.alloc(FRAME_PREFIX_BYTES)
   #prefixBytes = 0
-  /** The frame being gathered; undefined between frames. */
+  /** The frame being assembled; undefined between frames. */
   #frame: Buffer | undefined
   #frameBytes = 0
 
@@ -32,9 +31,8 @@ export class FrameDecoder {
   }
 
   /**
-   * Takes the next chunk and calls `onFrame` with each frame that it completes, in order, until `onFrame` answers
-   * false. Throws a PeerError `MUSTER_PEER_BAD_FRAME` when a frame declares more than the limit; the decoder is of no
-   * use after either.
+   * Calls `onFrame` with each frame that `chunk` completes, in order, until `onFrame` returns false. Throws a PeerError
+   * `MUSTER_PEER_BAD_FRAME` if a frame declares more than the limit. In both cases the decoder cannot be used again.
    */
   push(chunk: Buffer, onFrame: (content: Buffer) => boolean): void {
     let at = 0
@@ -72,7 +70,7 @@ export class FrameDecoder {
         at += length
         if (!onFrame(content)) return
       } else {
-        // Not pooled: the pages of a frame that never comes are never touched, so a declared length costs nothing.
+        // Not pooled: memory pages are touched only when data arrive, so a large declared length alone costs nothing.
         this.#frame = Buffer.allocUnsafeSlow(length)
         this.#frameBytes = 0
       }

@@ -1,11 +1,10 @@
 /**
- * What members tell each other of themselves over the peer port, for whoever looks at the cluster.
+ * Wire formats and routes for the status reports that members exchange for cluster monitoring. The metrics come from
+ * `server/metrics/recent-stats.ts`.
  *
- * Owns: the shapes on the wire, the check of everything received, and the routes that answer. Leaves to others: where the metrics come from
- * (`server/metrics/recent-stats.ts`); asking (`client.ts`).
- *
- * `GET …/report?since=MS` tells how a member is, with its metrics after that time. `POST …/hand-over` asks a leader to let another member lead.
- * Every answer of a port that knows these routes has a header that says so: one that does not would log each request as a stranger's.
+ * `GET …/report?since=MS` returns a member's status, with its metrics after that time. `POST …/hand-over` makes a leader transfer
+ * leadership. A member advertises these routes in a response header, because a member without them would log each such request as a stray
+ * one.
  */
 
 import type { FastifyInstance } from 'fastify'
@@ -17,21 +16,21 @@ import { MEMBER_ID } from './schemas.ts'
 export const REPORT_PATH = '/muster/v1/peer/report'
 export const HAND_OVER_PATH = '/muster/v1/peer/hand-over'
 
-/** Samples of each metric in one answer: an hour, and some room. */
+/** Samples of each metric in one response: an hour's worth, with some margin. */
 const SAMPLES_MAX = 1024
-/** Alarms and followers that are read of one answer. */
+/** The most alarms, and the most followers, that are accepted in one response. */
 const ITEMS_MAX = 64
 const TEXT_CHARS_MAX = 2000
 
-/** What each sample holds. Times are milliseconds, rates are by second. */
-export const FIGURE_NAMES = [
+/** The metrics in each sample. Times are in milliseconds, and rates are per second. */
+export const METRIC_NAMES = [
   'reads',
   'writes',
   /** Mean latency of a request. */
   'requestMs',
-  /** The longest that the loop kept others waiting. */
+  /** The longest event loop delay. */
   'loopMs',
-  /** Of one core: 1 is all of it. */
+  /** CPU usage, where 1 is one full core. */
   'processor',
   'memoryBytes',
   'dataBytes',
@@ -42,7 +41,7 @@ export const FIGURE_NAMES = [
   'syncs',
   'syncMs',
 ] as const
-export type FigureName = (typeof FIGURE_NAMES)[number]
+export type ReportMetricName = (typeof METRIC_NAMES)[number]
 
 const NUMBER_OR_NULL = v.nullable(v.number())
 const TEXT = v.pipe(
@@ -54,22 +53,22 @@ function listOf<Item extends v.GenericSchema>(item: Item, lengthMax: number) {
   return v.pipe(v.array(item), v.maxLength(lengthMax), v.readonly())
 }
 
-/** Samples at equal distances; null where there is none. */
-const FIGURES = v.object({
+/** Evenly spaced samples. A missing sample is null. */
+const METRIC_SERIES = v.object({
   /** Wall time of the first sample. */
   fromMs: v.number(),
   everyMs: v.number(),
-  // A member of a later release may not have all of them any more.
-  values: v.object(eachFigure(() => v.optional(listOf(NUMBER_OR_NULL, SAMPLES_MAX), []))),
+  // A member that runs a later release may omit some metrics.
+  values: v.object(mapMetrics(() => v.optional(listOf(NUMBER_OR_NULL, SAMPLES_MAX), []))),
 })
-export type Figures = v.InferOutput<typeof FIGURES>
+export type ReportMetricSeries = v.InferOutput<typeof METRIC_SERIES>
 
-/** How a member is, in its own words. */
+/** A member's own report of its status. */
 const REPORT = v.object({
   role: v.picklist(['leader', 'follower', 'candidate', 'preCandidate']),
   /** The member that it follows. */
   leader: v.nullable(MEMBER_ID),
-  /** Wall time at which that began. */
+  /** Wall time at which it began to follow that leader. */
   leaderSinceMs: v.number(),
   term: v.number(),
   raftIndex: v.number(),
@@ -79,27 +78,29 @@ const REPORT = v.object({
   version: TEXT,
   startMs: v.number(),
   dataBytes: NUMBER_OR_NULL,
-  /** Of the file system that its data are on. Null: not known. */
+  /** Size and free space of the file system that holds its data. Null if unknown. */
   diskBytes: NUMBER_OR_NULL,
   diskFreeBytes: NUMBER_OR_NULL,
   alarms: listOf(v.object({ code: TEXT, text: TEXT, isWarning: v.exactOptional(v.boolean()) }), ITEMS_MAX),
-  /** Why it does not serve clients yet. Null: it does. Missing: it runs 1.3.0. */
+  /** Why it does not serve clients yet, or null if it does. Absent if it runs 1.3.0. */
   starting: v.exactOptional(v.nullable(TEXT)),
-  /** A network reaches its peer port without a certificate, and its options do not accept that. Missing: it runs 1.3.0. */
+  /**
+   * Its peer port is reachable over a network without a certificate, and its options do not explicitly allow that. Absent if it runs 1.3.0.
+   */
   isPeerPortOpen: v.exactOptional(v.boolean()),
   /** On a leader: how much of the log each other member has. */
   followers: listOf(v.object({ id: MEMBER_ID, matchIndex: v.number() }), ITEMS_MAX),
   /** The latest sample of each metric. */
-  now: v.object(eachFigure(() => v.nullish(v.number(), null))),
-  figures: FIGURES,
+  now: v.object(mapMetrics(() => v.nullish(v.number(), null))),
+  figures: METRIC_SERIES,
 })
-export type MemberReport = Readonly<v.InferOutput<typeof REPORT>>
+export type PeerReport = Readonly<v.InferOutput<typeof REPORT>>
 
-/** The member behind the port. */
+/** The member's operations that these routes call. */
 export interface ReportPort {
-  /** @param sinceMs Wall time after which metrics are wanted. */
-  report(sinceMs: number): Promise<MemberReport>
-  /** Lets another member lead. Resolves with its id; undefined: there is none that could, or this one does not lead. */
+  /** @param sinceMs Only metrics after this wall time are included. */
+  report(sinceMs: number): Promise<PeerReport>
+  /** Transfers leadership. Resolves with the new leader's id, or with undefined if there is no candidate or this member is not the leader. */
   handOver(): Promise<MemberId | undefined>
 }
 
@@ -111,12 +112,12 @@ export function serveReports(routes: FastifyInstance, port: ReportPort): void {
   routes.post(HAND_OVER_PATH, async () => JSON.stringify({ leader: (await port.handOver()) ?? null }))
 }
 
-/** Throws when this is no report. */
-export function parseReport(text: string): MemberReport {
+/** Throws if the text is not a valid report. */
+export function parseReport(text: string): PeerReport {
   return parseWith(REPORT, JSON.parse(text))
 }
 
-/** A record with something for each metric. */
-export function eachFigure<T>(make: (name: FigureName) => T): Record<FigureName, T> {
-  return Object.fromEntries(FIGURE_NAMES.map((name) => [name, make(name)])) as Record<FigureName, T>
+/** Builds a record with one value for each metric. */
+export function mapMetrics<T>(make: (name: ReportMetricName) => T): Record<ReportMetricName, T> {
+  return Object.fromEntries(METRIC_NAMES.map((name) => [name, make(name)])) as Record<ReportMetricName, T>
 }

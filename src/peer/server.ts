@@ -1,9 +1,6 @@
 /**
- * The peer listener: upgrades streams, takes snapshots, shows `/members` and `/version`, refuses
+ * The server on the peer port. It accepts message streams, snapshots and peer calls, serves `/members` and `/version`, and rejects
  * everything else.
- *
- * Owns: the sockets that others opened. Leaves to others: the comparison of a handshake (`handshake.ts`), one stream
- * (`stream.ts`), one snapshot (`snapshot-receive.ts`).
  */
 
 import assert from 'node:assert'
@@ -17,25 +14,25 @@ import { decodeFrame } from './codec.ts'
 import type { ComparisonPort } from './comparison.ts'
 import { serveComparisons } from './comparison.ts'
 import { PeerError } from './errors.ts'
-import { APPLIED_HEADER, FOUNDING_PATH } from './founding.ts'
-import type { Membership } from './handshake.ts'
+import { APPLIED_HEADER, TAKEOVER_PATH } from './etcd-takeover.ts'
+import type { HandshakeMembership } from './handshake.ts'
 import {
-  checkGreeting,
-  consentHeaders,
-  type Greeting,
-  type Refusal,
-  refusalBody,
+  type AcceptedHandshake,
+  checkHandshakeRequest,
+  handshakeResponseHeaders,
+  type PeerRejection,
+  rejectionBody,
   SNAPSHOT_MESSAGE_HEADER,
   SNAPSHOT_PATH,
   SNAPSHOT_TYPE,
   STREAM_PATH,
   STREAM_PROTOCOL,
 } from './handshake.ts'
+import { serveJoinRequests } from './join.ts'
 import { CLUSTER_HEADER, listingBody } from './listing.ts'
-import type { ListedMember, PeerOptions, SnapshotSink } from './options.ts'
+import type { PeerListedMember, PeerOptions, SnapshotSink } from './options.ts'
 import { type ReportPort, serveReports } from './report.ts'
-import { ROSTER_HEADER } from './schemas.ts'
-import { serveSeats } from './seat.ts'
+import { BINDINGS_HEADER } from './schemas.ts'
 import { listenersFor } from './shared-port.ts'
 import { SnapshotReceiver } from './snapshot-receive.ts'
 import { Stream } from './stream.ts'
@@ -43,50 +40,50 @@ import { ThrottledLog } from './throttled-log.ts'
 import type { PeerTransport } from './transport.ts'
 import { serveVitals, type VitalsPort } from './vitals.ts'
 
-export interface PeerServerOptions extends PeerOptions, Membership {
-  /** Counts what is received, and dials members that dialled us. */
+export interface PeerServerOptions extends PeerOptions, HandshakeMembership {
+  /** Holds the traffic counters, and dials back members that dialled us. */
   readonly transport: PeerTransport
   readonly snapshotSink: SnapshotSink
-  /** Without it data are compared with nobody. */
+  /** Without it, this member does not take part in data comparisons. */
   readonly comparisons?: ComparisonPort
-  members(): readonly ListedMember[]
+  members(): readonly PeerListedMember[]
   /** How far this member has applied the log. */
   appliedIndex(): number
-  /** Gives a seat to a disk that has none. Never rejects. */
-  seat?(wish: JoinRequest): Promise<JoinResponse>
+  /** Handles the join request of a data directory that has no member id yet. Never rejects. */
+  handleJoin?(request: JoinRequest): Promise<JoinResponse>
   /** Body of GET `/version`, JSON text. */
   version(): string
 }
 
-/** What a URL leaves out. */
+/** The port of a URL that names none. */
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443 }
 
 const NOT_FOUND = '404 page not found\n'
 
-const TOO_MANY_GUESTS: Refusal = {
+const TOO_MANY_UNKNOWN_PEERS: PeerRejection = {
   status: 403,
   code: 'MUSTER_PEER_UNKNOWN',
   message: 'there are too many members here already of which nothing is known',
 }
 
-const NOT_A_MEMBER: Refusal = {
+const NOT_A_MEMBER: PeerRejection = {
   status: 403,
   code: 'MUSTER_PEER_UNKNOWN',
   message: 'this is for members only, and the caller is not known here yet',
 }
 
-/** A member of 1.3.0 calls for reports, vitals and digests only where `/version` has these headers. */
+/** A member that runs 1.3.0 requests reports, vitals and digests only from peers whose `/version` response has these headers. */
 const CAPABILITIES = { 'muster-report': '1', 'muster-comparison': '1' }
 
 export interface PeerServerParts extends PeerServerOptions {
-  /** Without it this member tells others nothing of itself. */
+  /** Without it, this member serves no status reports. */
   readonly reports?: ReportPort
   readonly vitals?: VitalsPort
 }
 
-interface Listener {
+interface PeerListener {
   readonly app: FastifyInstance
-  /** As of a URL. */
+  /** `http:` or `https:`. */
   readonly protocol: string
 }
 
@@ -94,7 +91,7 @@ export class PeerServer {
   readonly #options: PeerServerParts
   readonly #log: ThrottledLog
   readonly #snapshots: SnapshotReceiver
-  readonly #listeners: Listener[] = []
+  readonly #listeners: PeerListener[] = []
   /** The stream of each member that dialled us, at most one. */
   readonly #streams = new Map<MemberId, Stream>()
   #isClosed = false
@@ -104,19 +101,19 @@ export class PeerServer {
     this.#log = new ThrottledLog(options.log, options.clock)
     const { identity, limits, snapshotSink, transport } = options
     this.#snapshots = new SnapshotReceiver(snapshotSink, identity.memberId, limits.snapshotIdleMs)
-    transport.onRemotesChanged(() => this.#closeStrangers())
+    transport.onRemotesChanged(() => this.#closeNonMemberStreams())
   }
 
   /**
-   * Listens at each URL (`http://host:port`, or https with TLS; port 0 takes a free one), besides where it listens already. When one cannot
-   * be had (`EADDRINUSE`, …) the others of this call are closed again and its error is thrown.
+   * Adds a listener for each URL (`http://host:port`, or https with TLS). Port 0 picks a free port. If one fails (`EADDRINUSE`, …), the
+   * other listeners of this call are closed and the error is thrown.
    */
   async listen(urls: readonly URL[]): Promise<void> {
-    const listeners: Listener[] = []
+    const listeners: PeerListener[] = []
     try {
       for (const { url, alsoPlain } of listenersFor(urls)) {
         const { hostname, port, protocol } = url
-        const app = this.#build(protocol === 'https:', alsoPlain)
+        const app = this.#createApp(protocol === 'https:', alsoPlain)
         listeners.push({ app, protocol })
         await app.listen({
           host: hostname.replace(/^\[|\]$/g, ''),
@@ -130,7 +127,7 @@ export class PeerServer {
     this.#listeners.push(...listeners)
   }
 
-  /** Where it listens, with true ports, in the order given. */
+  /** The addresses being listened on, with the actual ports, in the order given. */
   addresses(): readonly URL[] {
     return this.#listeners.map(({ app, protocol }) => {
       const { address, family, port } = app.server.address() as AddressInfo
@@ -138,30 +135,30 @@ export class PeerServer {
     })
   }
 
-  /** Members whose stream to us stands. */
+  /** The members that have an open stream to us. */
   connected(): readonly MemberId[] {
     return [...this.#streams.keys()]
   }
 
-  /** Ends every connection and waits, at most `closeMs`, for the sink to let go of snapshots. */
+  /** Closes every connection, and waits at most `closeMs` for the sink to release incoming snapshots. */
   async close(): Promise<void> {
     this.#isClosed = true
     for (const stream of this.#streams.values()) stream.close(new PeerError('MUSTER_PEER_CLOSED', 'we are closing'))
     await Promise.all(this.#listeners.map(({ app }) => app.close()))
     let timer: NodeJS.Timeout | undefined
-    const tooLong = new Promise<void>((resolve) => {
+    const timeout = new Promise<void>((resolve) => {
       timer = setTimeout(resolve, this.#options.limits.closeMs)
     })
-    await Promise.race([this.#snapshots.settled(), tooLong])
+    await Promise.race([this.#snapshots.settled(), timeout])
     clearTimeout(timer)
   }
 
-  #build(isSecure: boolean, alsoPlain: boolean): FastifyInstance {
+  #createApp(isSecure: boolean, alsoPlain: boolean): FastifyInstance {
     const { limits, tls, identity } = this.#options
     const http = {
       headersTimeout: limits.requestHeadMs,
       connectionsCheckingInterval: limits.requestHeadMs,
-      // A snapshot may take its time; `snapshotIdleMs` watches over it.
+      // A snapshot may take long. `snapshotIdleMs` limits it instead.
       requestTimeout: 0,
     }
     const app = fastify({
@@ -181,7 +178,7 @@ export class PeerServer {
     app.server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
       this.#onUpgrade(request, socket as Socket, head)
     })
-    // Before it listens, whoever waits for that hears of it. Later, with nobody to hear of it, the process would end.
+    // Errors during startup reject `listen`. Without this handler, a later error would crash the process.
     app.server.on('error', (error) => {
       if (app.server.listening)
         this.#log.warn('', 'accept', { err: error }, 'cannot accept a connection at the peer port')
@@ -202,12 +199,12 @@ export class PeerServer {
     app.removeAllContentTypeParsers()
     app.addContentTypeParser(SNAPSHOT_TYPE, (_request, payload, done) => done(null, payload))
     app.get('/members', (_request, reply) => {
-      reply.header(CLUSTER_HEADER, identity.clusterId).header(ROSTER_HEADER, JSON.stringify(identity.roster))
+      reply.header(CLUSTER_HEADER, identity.clusterId).header(BINDINGS_HEADER, JSON.stringify(identity.roster))
       reply.header('content-type', 'application/json')
       return reply.send(listingBody(this.#options.members()))
     })
-    // Members that still have the data of an etcd join those that run.
-    app.get(FOUNDING_PATH, (_request, reply) => {
+    // Members that are still taking over from etcd use this route to join the running ones.
+    app.get(TAKEOVER_PATH, (_request, reply) => {
       reply.header(CLUSTER_HEADER, identity.clusterId).header(APPLIED_HEADER, this.#options.appliedIndex())
       return reply.header('content-type', 'application/json').send(listingBody(this.#options.members()))
     })
@@ -216,23 +213,23 @@ export class PeerServer {
       return reply.send(Buffer.from(this.#options.version()))
     })
     app.post(SNAPSHOT_PATH, async (request, reply) => {
-      const refusal = await this.#onSnapshot(request.raw)
+      const rejection = await this.#onSnapshot(request.raw)
       reply.header('content-type', 'application/json')
-      if (refusal === undefined) return reply.send('{"staged":true}')
-      this.#logRefusal(request.raw, refusal)
-      // What is left of the body is not read: the connection ends with the answer.
-      return reply.header('connection', 'close').code(refusal.status).send(refusalBody(refusal))
+      if (rejection === undefined) return reply.send('{"staged":true}')
+      this.#logRejection(request.raw, rejection)
+      // The rest of the body is not read, so the connection closes after the response.
+      return reply.header('connection', 'close').code(rejection.status).send(rejectionBody(rejection))
     })
-    const { comparisons, reports, vitals, seat } = this.#options
-    if (seat !== undefined) serveSeats(app, seat, identity)
+    const { comparisons, reports, vitals, handleJoin } = this.#options
+    if (handleJoin !== undefined) serveJoinRequests(app, handleJoin, identity)
     app.register(async (routes) => {
       routes.addHook('onRequest', async (request, reply) => {
-        const greeting = checkGreeting(request.headers, identity, this.#options)
-        const refusal = 'from' in greeting ? greeting.guestUrls && NOT_A_MEMBER : greeting
+        const handshake = checkHandshakeRequest(request.headers, identity, this.#options)
+        const rejection = 'from' in handshake ? handshake.unknownPeerUrls && NOT_A_MEMBER : handshake
         reply.header('content-type', 'application/json')
-        if (refusal !== undefined) return reply.code(refusal.status).send(refusalBody(refusal))
+        if (rejection !== undefined) return reply.code(rejection.status).send(rejectionBody(rejection))
       })
-      // Mostly the caller has hung up. Otherwise it treats this member as one that does not answer.
+      // Usually the caller has disconnected. Otherwise it treats this member as unresponsive.
       routes.setErrorHandler((_error, _request, reply) => reply.code(400).send('{}'))
       if (comparisons !== undefined) serveComparisons(routes, comparisons)
       if (reports !== undefined) serveReports(routes, reports)
@@ -253,11 +250,11 @@ export class PeerServer {
       .send(NOT_FOUND)
   }
 
-  /** Bytes that are not HTTP, and requests whose head never ends. */
+  /** Handles data that are not HTTP, and requests whose headers never end. */
   #onClientError(error: NodeJS.ErrnoException, socket: Socket): void {
     const address = addressOf(socket)
     const code = error.code ?? 'unknown'
-    // Connections that are reset before they ask for anything are port scans and health checks.
+    // Connections that are reset before they send a request are port scans and health checks.
     if (code !== 'ECONNRESET') {
       this.#log.warn(address, code, { address, code }, 'refused a connection at the peer port: it does not speak HTTP')
     }
@@ -265,52 +262,57 @@ export class PeerServer {
     socket.destroySoon()
   }
 
-  async #onSnapshot(request: IncomingMessage): Promise<Refusal | undefined> {
-    const greeting = checkGreeting(request.headers, this.#options.identity, this.#options)
-    if (!('from' in greeting)) return greeting
+  async #onSnapshot(request: IncomingMessage): Promise<PeerRejection | undefined> {
+    const handshake = checkHandshakeRequest(request.headers, this.#options.identity, this.#options)
+    if (!('from' in handshake)) return handshake
     const header = request.headers[SNAPSHOT_MESSAGE_HEADER]
-    return this.#snapshots.receive(greeting.from, typeof header === 'string' ? header : undefined, request)
+    return this.#snapshots.receive(handshake.from, typeof header === 'string' ? header : undefined, request)
   }
 
   #onUpgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     socket.on('error', () => {})
     if (request.url !== STREAM_PATH || request.method !== 'GET' || request.headers.upgrade !== STREAM_PROTOCOL) {
-      const refusal = { status: 404, code: 'MUSTER_PEER_BAD_HANDSHAKE', message: 'no such upgrade here' } as const
-      this.#refuse(request, socket, refusal)
+      const rejection = { status: 404, code: 'MUSTER_PEER_BAD_HANDSHAKE', message: 'no such upgrade here' } as const
+      this.#rejectUpgrade(request, socket, rejection)
       return
     }
-    const greeting = checkGreeting(request.headers, this.#options.identity, this.#options)
+    const handshake = checkHandshakeRequest(request.headers, this.#options.identity, this.#options)
     if (this.#isClosed) socket.destroy()
-    else if (!('from' in greeting)) this.#refuse(request, socket, greeting)
-    else if (greeting.guestUrls === undefined || this.#options.transport.welcome(greeting.from, greeting.guestUrls))
-      this.#accept(greeting, socket, head)
-    else this.#refuse(request, socket, TOO_MANY_GUESTS)
+    else if (!('from' in handshake)) this.#rejectUpgrade(request, socket, handshake)
+    else if (
+      handshake.unknownPeerUrls === undefined ||
+      this.#options.transport.addUnknownPeer(handshake.from, handshake.unknownPeerUrls)
+    )
+      this.#accept(handshake, socket, head)
+    else this.#rejectUpgrade(request, socket, TOO_MANY_UNKNOWN_PEERS)
   }
 
-  #refuse(request: IncomingMessage, socket: Socket, refusal: Refusal): void {
-    this.#logRefusal(request, refusal)
-    const body = refusalBody(refusal)
+  #rejectUpgrade(request: IncomingMessage, socket: Socket, rejection: PeerRejection): void {
+    this.#logRejection(request, rejection)
+    const body = rejectionBody(rejection)
     socket.end(
-      `HTTP/1.1 ${refusal.status} Refused\r\nConnection: close\r\nContent-Type: application/json\r\n` +
+      `HTTP/1.1 ${rejection.status} Refused\r\nConnection: close\r\nContent-Type: application/json\r\n` +
         `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
     )
     socket.destroySoon()
   }
 
-  #accept(greeting: Greeting, socket: Socket, head: Buffer): void {
-    const { from } = greeting
+  #accept(handshake: AcceptedHandshake, socket: Socket, head: Buffer): void {
+    const { from } = handshake
     const { identity, events, limits, clock, log, transport } = this.#options
-    const consent = Object.entries(consentHeaders(identity, greeting)).map(([name, value]) => `${name}: ${value}\r\n`)
+    const headerLines = Object.entries(handshakeResponseHeaders(identity, handshake)).map(
+      ([name, value]) => `${name}: ${value}\r\n`,
+    )
     socket.setTimeout(0)
     socket.setNoDelay(true)
     socket.write(
-      `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${STREAM_PROTOCOL}\r\n${consent.join('')}\r\n`,
+      `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${STREAM_PROTOCOL}\r\n${headerLines.join('')}\r\n`,
     )
     if (head.length > 0) socket.unshift(head)
-    const before = this.#streams.get(from)
-    // It has not left: its end must not be taken for that.
+    const previous = this.#streams.get(from)
+    // Removed first, so that closing the old stream does not count as a disconnect of the member.
     this.#streams.delete(from)
-    before?.close(new PeerError('MUSTER_PEER_CLOSED', 'the member opened a new stream'))
+    previous?.close(new PeerError('MUSTER_PEER_CLOSED', 'the member opened a new stream'))
 
     const traffic = transport.counters.of(from)
     const { total } = transport.counters
@@ -329,7 +331,7 @@ export class PeerServer {
       closed: (cause) => {
         if (this.#streams.get(from) === stream) {
           this.#streams.delete(from)
-          transport.leftBy(from)
+          transport.onPeerDisconnected(from)
         }
         const code = cause instanceof PeerError ? cause.code : 'MUSTER_PEER_CLOSED'
         if (this.#isClosed) return
@@ -338,20 +340,20 @@ export class PeerServer {
       },
     })
     this.#streams.set(from, stream)
-    transport.heardFrom(from)
+    transport.onPeerConnected(from)
   }
 
-  #closeStrangers(): void {
+  #closeNonMemberStreams(): void {
     for (const [id, stream] of this.#streams) {
       const { isMember, isRemoved, transport } = this.#options
-      const isWelcome = isMember(id) || (transport.isGuest(id) && !isRemoved(id))
-      if (!isWelcome) stream.close(new PeerError('MUSTER_PEER_UNKNOWN', `${id} is no longer a member`))
+      const isAllowed = isMember(id) || (transport.isUnknownPeer(id) && !isRemoved(id))
+      if (!isAllowed) stream.close(new PeerError('MUSTER_PEER_UNKNOWN', `${id} is no longer a member`))
     }
   }
 
-  #logRefusal(request: IncomingMessage, refusal: Refusal): void {
+  #logRejection(request: IncomingMessage, rejection: PeerRejection): void {
     const address = addressOf(request.socket)
-    const { code, message: reason } = refusal
+    const { code, message: reason } = rejection
     this.#log.warn(address, code, { address, code, reason }, 'refused a connection at the peer port')
   }
 }

@@ -1,8 +1,7 @@
 /**
- * A snapshot on its way in: the body of one POST, handed to the sink chunk by chunk.
+ * Receives a snapshot: passes the body of one POST to the `SnapshotSink`, chunk by chunk.
  *
- * Owns: one at a time per sender, the limit on standing still, the answer. Leaves to others: the handshake (`server.ts`),
- * keeping the rows and telling the core (`SnapshotSink`). The sink sets the pace: the body is read when it asks.
+ * Each sender may have one snapshot in progress, and a stalled one times out. The body is read only as fast as the sink consumes it.
  */
 
 import type { Readable } from 'node:stream'
@@ -10,7 +9,7 @@ import { messageOf } from '../platform/coded-error.ts'
 import type { MemberId } from '../raft/types.ts'
 import { decodeInstallSnapshot } from './codec.ts'
 import { PeerError } from './errors.ts'
-import type { Refusal } from './handshake.ts'
+import type { PeerRejection } from './handshake.ts'
 import type { SnapshotSink } from './options.ts'
 
 export class SnapshotReceiver {
@@ -25,8 +24,10 @@ export class SnapshotReceiver {
     this.#idleMs = idleMs
   }
 
-  /** Takes a snapshot from `from`. Undefined when it was staged, else why not. `header` is the encoded message. */
-  async receive(from: MemberId, header: string | undefined, body: Readable): Promise<Refusal | undefined> {
+  /**
+   * Receives a snapshot from `from`. Resolves with undefined if it was staged, otherwise with the reason. `header` is the encoded message.
+   */
+  async receive(from: MemberId, header: string | undefined, body: Readable): Promise<PeerRejection | undefined> {
     if (this.#senders.has(from)) {
       const message = `a snapshot from member ${from} is already on its way`
       return { status: 409, code: 'MUSTER_PEER_SNAPSHOT_BUSY', message }
@@ -45,35 +46,35 @@ export class SnapshotReceiver {
     }
   }
 
-  /** Resolves when the sink has let go of every snapshot. */
+  /** Resolves when the sink has finished with every snapshot. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#senders.values())
   }
 
   async #stage(from: MemberId, header: string, body: Readable): Promise<boolean> {
     const message = decodeInstallSnapshot(Buffer.from(header, 'base64'), from, this.#self)
-    return this.#sink.stage(from, message, watched(body, this.#idleMs))
+    return this.#sink.stage(from, message, withIdleTimeout(body, this.#idleMs))
   }
 }
 
 /**
- * The chunks of a body. Throws when the body breaks off, or when the next chunk does not come for `idleMs`; the time that
- * the reader spends with a chunk does not count.
+ * Yields the chunks of a body. Throws if the body is cut off, or if no chunk arrives for `idleMs`. The time that the consumer spends on a
+ * chunk does not count.
  */
-async function* watched(body: Readable, idleMs: number): AsyncGenerator<Uint8Array> {
+async function* withIdleTimeout(body: Readable, idleMs: number): AsyncGenerator<Uint8Array> {
   let isWaiting = true
-  const watch = setTimeout(() => {
+  const idleTimer = setTimeout(() => {
     if (isWaiting) body.destroy(new PeerError('MUSTER_PEER_SILENT', `no chunk came for ${idleMs} ms`))
   }, idleMs)
   try {
-    // The answer goes over the same socket: a reader that leaves early must not destroy it.
+    // The response uses the same socket, so a consumer that stops early must not destroy it.
     for await (const chunk of body.iterator({ destroyOnReturn: false })) {
       isWaiting = false
       yield chunk as Buffer
       isWaiting = true
-      watch.refresh()
+      idleTimer.refresh()
     }
   } finally {
-    clearTimeout(watch)
+    clearTimeout(idleTimer)
   }
 }

@@ -1,20 +1,26 @@
 /**
- * A snapshot on its way out: one POST whose body is the rows.
+ * Sends a snapshot as the body of one POST.
  *
- * Owns: the request, the pace (undici takes the next chunk when the socket has room), the limit on standing still, what
- * the answer means. Leaves to others: opening the view (`SnapshotSource`), one at a time per remote (`transport.ts`).
+ * undici pulls the next chunk when the socket can take it, and a stalled transfer times out. `transport.ts` allows one transfer per peer at
+ * a time.
  */
 import { Readable } from 'node:stream'
 import type { InstallSnapshot } from '../raft/message.ts'
 import { encodeInstallSnapshot } from './codec.ts'
 import { connectError, openClient } from './dial.ts'
 import { PeerError } from './errors.ts'
-import { greetingHeaders, parseRefusal, SNAPSHOT_MESSAGE_HEADER, SNAPSHOT_PATH, SNAPSHOT_TYPE } from './handshake.ts'
+import {
+  handshakeRequestHeaders,
+  parseRejection,
+  SNAPSHOT_MESSAGE_HEADER,
+  SNAPSHOT_PATH,
+  SNAPSHOT_TYPE,
+} from './handshake.ts'
 import type { OutgoingSnapshot, PeerTls, PeerTransportOptions } from './options.ts'
 
 /**
- * Sends a snapshot to `url`. `done` is called once, never before this returns: without error when the receiver staged
- * it. The returned function gives it up; `done` still follows.
+ * Sends a snapshot to `url`. `done` is called once, always asynchronously, and without an error if the receiver staged the snapshot. The
+ * returned function cancels the transfer, and `done` is still called.
  */
 export function sendSnapshot(
   options: PeerTransportOptions,
@@ -22,45 +28,46 @@ export function sendSnapshot(
   message: InstallSnapshot,
   done: (error: PeerError | undefined) => void,
 ): () => void {
-  const sending = new AbortController()
-  run(options, url, message, sending).then(
+  const abortController = new AbortController()
+  openAndSend(options, url, message, abortController).then(
     () => done(undefined),
-    (error: unknown) => done(asPeerError(url, sending.signal.aborted ? sending.signal.reason : error, options.tls)),
+    (error: unknown) =>
+      done(asPeerError(url, abortController.signal.aborted ? abortController.signal.reason : error, options.tls)),
   )
-  return () => sending.abort(new PeerError('MUSTER_PEER_CLOSED', 'the snapshot was abandoned'))
+  return () => abortController.abort(new PeerError('MUSTER_PEER_CLOSED', 'the snapshot was abandoned'))
 }
 
-async function run(
+async function openAndSend(
   options: PeerTransportOptions,
   url: string,
   message: InstallSnapshot,
-  sending: AbortController,
+  abortController: AbortController,
 ): Promise<void> {
-  const { signal } = sending
+  const { signal } = abortController
   const { snapshotIdleMs } = options.limits
-  const watch = setTimeout(() => {
-    sending.abort(new PeerError('MUSTER_PEER_SILENT', `the snapshot did not move for ${snapshotIdleMs} ms`))
+  const idleTimer = setTimeout(() => {
+    abortController.abort(new PeerError('MUSTER_PEER_SILENT', `the snapshot did not move for ${snapshotIdleMs} ms`))
   }, snapshotIdleMs)
   try {
-    const outgoing = await opened(options.snapshotSource.open(message), signal)
+    const outgoing = await awaitSnapshot(options.snapshotSource.open(message), signal)
     if (outgoing === undefined)
       throw new PeerError('MUSTER_PEER_CLOSED', 'the term in which the snapshot was offered is over')
     const { offer, chunks } = outgoing
-    const rest = chunks[Symbol.asyncIterator]()
+    const iterator = chunks[Symbol.asyncIterator]()
     try {
-      // Asked for before connecting: a generator that never ran would not let go of its view when returned from.
-      const first = await unlessAborted(rest.next(), signal)
-      await post(options, url, offer, paced(first, rest, watch), signal)
+      // Read before connecting, because `return()` on a generator that never ran would not release its view of the state.
+      const first = await unlessAborted(iterator.next(), signal)
+      await post(options, url, offer, trackProgress(first, iterator, idleTimer), signal)
     } finally {
-      letGo(rest)
+      releaseChunks(iterator)
     }
   } finally {
-    clearTimeout(watch)
+    clearTimeout(idleTimer)
   }
 }
 
-/** Waits for the view; one that comes too late is let go of. */
-async function opened(
+/** Waits for the snapshot to open. If it opens only after an abort, it is released. */
+async function awaitSnapshot(
   opening: Promise<OutgoingSnapshot | undefined>,
   signal: AbortSignal,
 ): Promise<OutgoingSnapshot | undefined> {
@@ -70,10 +77,10 @@ async function opened(
     opening.then(
       async (outgoing) => {
         if (outgoing === undefined) return
-        const rest = outgoing.chunks[Symbol.asyncIterator]()
-        // Only a generator that has run lets go of its view. Nobody needs this chunk, so it may fail.
-        await rest.next().catch(() => {})
-        letGo(rest)
+        const iterator = outgoing.chunks[Symbol.asyncIterator]()
+        // Only a generator that has started releases its view. This chunk is not needed, so errors are ignored.
+        await iterator.next().catch(() => {})
+        releaseChunks(iterator)
       },
       () => {},
     )
@@ -81,8 +88,8 @@ async function opened(
   }
 }
 
-/** Its failure is of no consequence: the snapshot is over. Not waited for: it follows a chunk that may never come. */
-function letGo(chunks: AsyncIterator<Uint8Array>): void {
+/** Ends the iterator and ignores errors. It is not awaited, because it queues behind a chunk that may never arrive. */
+function releaseChunks(chunks: AsyncIterator<Uint8Array>): void {
   chunks.return?.().then(
     () => {},
     () => {},
@@ -115,20 +122,20 @@ async function post(
   signal.addEventListener('abort', stop)
   try {
     signal.throwIfAborted()
-    const answer = await client.request({
+    const response = await client.request({
       path: SNAPSHOT_PATH,
       method: 'POST',
       headers: {
-        ...greetingHeaders(options.identity, message.to),
+        ...handshakeRequestHeaders(options.identity, message.to),
         [SNAPSHOT_MESSAGE_HEADER]: encodeInstallSnapshot(message).toString('base64'),
         'content-type': SNAPSHOT_TYPE,
       },
       body: Readable.from(body, { objectMode: false, highWaterMark: 0 }),
     })
-    const text = await answer.body.text()
-    if (answer.statusCode !== 200) {
-      const refusal = parseRefusal(answer.statusCode, text)
-      throw new PeerError(refusal.code, `${url} refused the snapshot: ${refusal.message}`)
+    const text = await response.body.text()
+    if (response.statusCode !== 200) {
+      const rejection = parseRejection(response.statusCode, text)
+      throw new PeerError(rejection.code, `${url} refused the snapshot: ${rejection.message}`)
     }
   } finally {
     signal.removeEventListener('abort', stop)
@@ -136,15 +143,15 @@ async function post(
   }
 }
 
-/** Passes chunks on as they are asked for; each that is asked for proves progress. */
-async function* paced(
+/** Yields the chunks on demand, and restarts the idle timer each time the consumer pulls another. */
+async function* trackProgress(
   first: IteratorResult<Uint8Array>,
-  rest: AsyncIterator<Uint8Array>,
-  watch: NodeJS.Timeout,
+  iterator: AsyncIterator<Uint8Array>,
+  idleTimer: NodeJS.Timeout,
 ): AsyncGenerator<Uint8Array> {
-  for (let next = first; next.done !== true; next = await rest.next()) {
+  for (let next = first; next.done !== true; next = await iterator.next()) {
     yield next.value
-    watch.refresh()
+    idleTimer.refresh()
   }
 }
 

@@ -1,12 +1,9 @@
 /**
- * One open connection between two members: frames, keep-alives, closing.
+ * One upgraded connection between two members: framing, keep-alives and closing.
  *
- * Owns: the upgraded socket and the timer that watches it. Leaves to others: how it came to be (`dial.ts`,
- * `server.ts`), what frames hold (`codec.ts`), what follows from its end.
- *
- * Each end says every `keepAliveMs` that it is there; the acceptor also answers each keep-alive of the dialler at once,
- * which measures the round trip. Silence is counted in ticks rather than read from a clock: a process that was itself
- * asleep misses one tick, and does not blame the other end for it.
+ * Each end sends a keep-alive every `keepAliveMs`. The acceptor also replies immediately to each keep-alive of the dialler, which measures
+ * the round trip. Silence is counted in timer ticks instead of clock time, so a process that was itself suspended counts only one tick and
+ * does not time out the other end.
  */
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../replica/ports.ts'
@@ -17,11 +14,11 @@ import type { PeerLimits } from './options.ts'
 /** Frames up to this size are joined into one buffer: the copy costs less than handing over several. */
 const JOINED_BYTES_MAX = 16 * 1024
 
-/** What a stream tells its owner. */
+/** The callbacks through which a stream notifies its owner. */
 export interface StreamEvents {
   /** The content of a frame that is not a keep-alive. May call `close`. */
   frame(content: Buffer): void
-  /** A keep-alive was answered after so many milliseconds. Only at the dialler. */
+  /** Reports the round-trip time of a keep-alive. Called only at the dialler. */
   roundTrip?(ms: number): void
   /** The socket is closed; nothing follows. `cause` says why, `MUSTER_PEER_CLOSED` when the other end closed it. */
   closed(cause: Error): void
@@ -32,45 +29,45 @@ export class Stream {
   readonly #events: StreamEvents
   readonly #clock: Clock
   readonly #decoder: FrameDecoder
-  readonly #answersKeepAlive: boolean
+  readonly #repliesToKeepAlive: boolean
   readonly #silentTicksMax: number
   readonly #closeMs: number
   readonly #ticker: NodeJS.Timeout
   #silentTicks = 0
-  /** Acceptor: a keep-alive left in answer since the last tick, so that none need leave unasked. */
-  #hasAnswered = false
-  /** When the keep-alive that is not yet answered left; undefined when none is out. */
-  #askedMs: number | undefined
+  /** Acceptor only: a keep-alive was sent as a reply since the last tick, so the next tick need not send one. */
+  #hasReplied = false
+  /** When the unacknowledged keep-alive was sent; undefined if none is outstanding. */
+  #pingSentMs: number | undefined
   #cause: Error | undefined
   #isClosed = false
   #deadline: NodeJS.Timeout | undefined
 
-  /** Takes over a socket whose handshake is done. `role` is ours: the dialler asks, the acceptor answers. */
+  /** Takes over a socket whose handshake is done. `role` is our side: the dialler sends keep-alives, and the acceptor replies. */
   constructor(socket: Duplex, role: 'dialler' | 'acceptor', limits: PeerLimits, clock: Clock, events: StreamEvents) {
     this.#socket = socket
     this.#events = events
     this.#clock = clock
     this.#decoder = new FrameDecoder(role === 'acceptor' ? limits.frameBytesMax : 0)
-    this.#answersKeepAlive = role === 'acceptor'
+    this.#repliesToKeepAlive = role === 'acceptor'
     this.#silentTicksMax = Math.ceil(limits.keepAliveTimeoutMs / limits.keepAliveMs)
     this.#closeMs = limits.closeMs
     socket.on('data', (chunk: Buffer) => this.#onData(chunk))
-    // Who half-closes has said all it had to say, and reads no more.
+    // A peer that half-closes has sent everything, and no longer reads.
     socket.on('end', () => socket.destroy())
     socket.on('error', (error) => {
       this.#cause ??= new PeerError('MUSTER_PEER_CLOSED', `the stream broke: ${error.message}`, error)
     })
     socket.on('close', () => this.#onClose())
     this.#ticker = setInterval(() => this.#onTick(), limits.keepAliveMs)
-    if (role === 'dialler') this.#ask()
+    if (role === 'dialler') this.#ping()
   }
 
-  /** Bytes handed over that the kernel has not taken yet. */
+  /** Bytes that were written but that the kernel has not accepted yet. */
   get queuedBytes(): number {
     return this.#socket.writableLength
   }
 
-  /** Sends a frame, given in parts. Never blocks; the caller watches `queuedBytes`. False once closing: nothing of it was taken. */
+  /** Sends a frame, given in parts. Never blocks, so the caller must check `queuedBytes`. Returns false, and sends nothing, once closing. */
   write(parts: readonly Buffer[]): boolean {
     if (!this.#socket.writable) return false
     if (parts.length === 1) {
@@ -90,8 +87,8 @@ export class Stream {
   }
 
   /**
-   * Ends the stream once the other end has read what is queued, or after `closeMs`. `closed` follows with `cause`.
-   * Not destroyed when flushed: unread keep-alives would turn that into a reset, which may overtake our last frame.
+   * Ends the stream once the other end has read the queued data, or after `closeMs`. `closed` follows with `cause`. The socket is not
+   * destroyed right after the flush, because unread keep-alives would cause a TCP reset, which may overtake our last frame.
    */
   end(cause: Error): void {
     this.#cause ??= cause
@@ -119,15 +116,15 @@ export class Stream {
 
   readonly #onFrame = (content: Buffer): boolean => {
     if (content.length > 0) this.#events.frame(content)
-    else if (!this.#answersKeepAlive) this.#onAnswer()
-    else this.#hasAnswered = this.#say()
+    else if (!this.#repliesToKeepAlive) this.#onKeepAliveReply()
+    else this.#hasReplied = this.#sendKeepAlive()
     return this.#cause === undefined
   }
 
-  #onAnswer(): void {
-    if (this.#askedMs === undefined) return
-    const tripMs = this.#clock.monotonicMs() - this.#askedMs
-    this.#askedMs = undefined
+  #onKeepAliveReply(): void {
+    if (this.#pingSentMs === undefined) return
+    const tripMs = this.#clock.monotonicMs() - this.#pingSentMs
+    this.#pingSentMs = undefined
     this.#events.roundTrip?.(tripMs)
   }
 
@@ -135,20 +132,20 @@ export class Stream {
     this.#silentTicks++
     if (this.#silentTicks > this.#silentTicksMax) {
       this.close(new PeerError('MUSTER_PEER_SILENT', 'timed out waiting for a keep-alive'))
-    } else if (!this.#answersKeepAlive) {
-      this.#ask()
-    } else if (!this.#hasAnswered) {
-      this.#say()
+    } else if (!this.#repliesToKeepAlive) {
+      this.#ping()
+    } else if (!this.#hasReplied) {
+      this.#sendKeepAlive()
     }
-    this.#hasAnswered = false
+    this.#hasReplied = false
   }
 
-  #ask(): void {
-    if (this.#say()) this.#askedMs ??= this.#clock.monotonicMs()
+  #ping(): void {
+    if (this.#sendKeepAlive()) this.#pingSentMs ??= this.#clock.monotonicMs()
   }
 
-  /** Behind a queue a keep-alive would come late and only add to it; the queue itself says that we are there. */
-  #say(): boolean {
+  /** Skipped while data are queued: a keep-alive would arrive late, and the queued data already show that we are alive. */
+  #sendKeepAlive(): boolean {
     if (!this.#socket.writable || this.#socket.writableLength > 0) return false
     this.#socket.write(KEEP_ALIVE_FRAME)
     return true

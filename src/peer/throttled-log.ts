@@ -1,7 +1,7 @@
 /**
- * A log that does not repeat itself: the same line about the same subject at most once per interval.
+ * A rate-limited logger: the same warning about the same subject is logged at most once per interval.
  *
- * Owns: who was told what, and when. Strangers cause most lines here, so their number must not matter.
+ * Unknown clients cause most of these warnings, so memory use must not grow with their number.
  */
 import type { Log } from '../platform/logger.ts'
 import type { Clock } from '../replica/ports.ts'

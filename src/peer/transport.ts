@@ -1,8 +1,6 @@
 /**
- * The transport: the set of remotes, and sending to them.
- *
- * Owns: which members we talk to, handing each turn's messages to their streams, snapshots on their way out. Leaves to
- * others: what comes in (`server.ts`).
+ * The outgoing side of peer communication. It keeps a connection to each peer, and sends messages and snapshots. `server.ts` handles
+ * incoming traffic.
  */
 import type { InstallSnapshot, Message } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
@@ -10,21 +8,21 @@ import type { Transport } from '../replica/ports.ts'
 import { FrameEncoder } from './codec.ts'
 import { PeerCounters } from './counters.ts'
 import type { PeerTransportOptions } from './options.ts'
-import { Remote, type RemoteStatus } from './remote.ts'
+import { RemotePeer, type RemoteStatus } from './remote-peer.ts'
 import { sendSnapshot } from './snapshot-send.ts'
 import { ThrottledLog } from './throttled-log.ts'
 
 export class PeerTransport implements Transport {
-  /** What went over the wire in both directions; `PeerServer` adds what it receives. */
+  /** Traffic in both directions. `PeerServer` adds what it receives. */
   readonly counters = new PeerCounters()
   readonly #options: PeerTransportOptions
   readonly #log: ThrottledLog
-  readonly #remotes = new Map<MemberId, Remote>()
+  readonly #remotes = new Map<MemberId, RemotePeer>()
   readonly #encoder = new FrameEncoder()
-  readonly #touched: Remote[] = []
-  /** Remotes that nobody told us of: they came by themselves (`Greeting.guestUrls`). */
-  readonly #guests = new Set<MemberId>()
-  /** Gives up the snapshot that is on its way to a remote. */
+  readonly #toFlush: RemotePeer[] = []
+  /** Peers that connected to us but are not in our member list (`AcceptedHandshake.unknownPeerUrls`). */
+  readonly #unknownPeers = new Set<MemberId>()
+  /** The cancel function of each peer's snapshot transfer. */
   readonly #snapshots = new Map<MemberId, () => void>()
   readonly #closings = new Set<Promise<void>>()
   #isClosed = false
@@ -36,24 +34,26 @@ export class PeerTransport implements Transport {
   }
 
   send(messages: readonly Message[]): void {
-    const touched = this.#touched
+    const toFlush = this.#toFlush
     for (const message of messages) {
       const remote = this.#remotes.get(message.to)
       if (remote === undefined) this.#dropUnknown(message)
-      else if (remote.add(message)) touched.push(remote)
+      else if (remote.add(message)) toFlush.push(remote)
     }
-    for (const remote of touched) remote.flush(this.#encoder)
-    touched.length = 0
-    this.#encoder.forget()
+    for (const remote of toFlush) remote.flush(this.#encoder)
+    toFlush.length = 0
+    this.#encoder.clearCache()
   }
 
   setRemotes(remotes: ReadonlyMap<MemberId, readonly string[]>): void {
     if (this.#isClosed) return
     for (const [id, remote] of this.#remotes) {
-      if (remotes.has(id)) this.#guests.delete(id)
-      else if (!this.#guests.has(id)) this.#forget(remote)
+      if (remotes.has(id)) this.#unknownPeers.delete(id)
+      else if (!this.#unknownPeers.has(id)) this.#removePeer(remote)
     }
-    this.counters.keepOnly(this.#guests.size === 0 ? remotes : new Set([...remotes.keys(), ...this.#guests]))
+    this.counters.keepOnly(
+      this.#unknownPeers.size === 0 ? remotes : new Set([...remotes.keys(), ...this.#unknownPeers]),
+    )
     this.#remotesChanged()
     for (const [id, urls] of remotes) {
       if (id === this.#options.identity.memberId || urls.length === 0) continue
@@ -63,31 +63,34 @@ export class PeerTransport implements Transport {
     }
   }
 
-  /** A member that nobody told us of has opened a stream to us: we answer it at these URLs from now on. False: there are too many such. */
-  welcome(id: MemberId, urls: readonly string[]): boolean {
+  /**
+   * Adds a peer that opened a stream to us but is not in our member list. Replies go to `urls`. Returns false if there are too many such
+   * peers.
+   */
+  addUnknownPeer(id: MemberId, urls: readonly string[]): boolean {
     if (this.#isClosed) return false
     const known = this.#remotes.get(id)
     if (known !== undefined) {
-      // Of others we are told where they are by the member list, which may be ahead of what they say.
-      if (this.#guests.has(id)) known.setUrls(urls)
+      // A listed member keeps the URLs of the member list, which may be newer than those in its handshake.
+      if (this.#unknownPeers.has(id)) known.setUrls(urls)
       return true
     }
-    if (this.#guests.size >= this.#options.limits.guestsMax) return false
-    this.#guests.add(id)
+    if (this.#unknownPeers.size >= this.#options.limits.unknownPeersMax) return false
+    this.#unknownPeers.add(id)
     this.#open(id, urls)
     return true
   }
 
-  /** Whether we talk to `id` only because it came by itself. */
-  isGuest(id: MemberId): boolean {
-    return this.#guests.has(id)
+  /** Whether `id` is a peer only because it connected to us. */
+  isUnknownPeer(id: MemberId): boolean {
+    return this.#unknownPeers.has(id)
   }
 
-  /** Its stream to us has ended: one that nobody told us of meanwhile is forgotten. */
-  leftBy(id: MemberId): void {
+  /** Called when the stream from `id` has ended. The peer is removed if it is still not in our member list. */
+  onPeerDisconnected(id: MemberId): void {
     const remote = this.#remotes.get(id)
-    if (!this.#guests.delete(id)) return
-    if (remote !== undefined) this.#forget(remote)
+    if (!this.#unknownPeers.delete(id)) return
+    if (remote !== undefined) this.#removePeer(remote)
     this.counters.forget(id)
   }
 
@@ -97,14 +100,14 @@ export class PeerTransport implements Transport {
       queueMicrotask(() => this.#reportSnapshot(to, false))
       return
     }
-    let isOver = (): void => {}
-    this.#hold(
+    let markDone = (): void => {}
+    this.#trackClosing(
       new Promise<void>((resolve) => {
-        isOver = resolve
+        markDone = resolve
       }),
     )
-    const giveUp = sendSnapshot(this.#options, remote.url, message as InstallSnapshot, (error) => {
-      isOver()
+    const cancel = sendSnapshot(this.#options, remote.url, message as InstallSnapshot, (error) => {
+      markDone()
       this.#snapshots.delete(to)
       if (error !== undefined) {
         const { code } = error
@@ -113,20 +116,20 @@ export class PeerTransport implements Transport {
       }
       this.#reportSnapshot(to, error === undefined)
     })
-    this.#snapshots.set(to, giveUp)
+    this.#snapshots.set(to, cancel)
   }
 
-  /** The member dialled us: it is there, so our own stream to it need not wait for the back-off. */
-  heardFrom(id: MemberId): void {
+  /** Called when the member dials us. It is running, so our own connection to it skips the backoff. */
+  onPeerConnected(id: MemberId): void {
     this.#remotes.get(id)?.dialNow()
   }
 
-  /** `listener` is called inside `setRemotes`; there is one. */
+  /** Sets the single listener, which is called inside `setRemotes`. */
   onRemotesChanged(listener: () => void): void {
     this.#remotesChanged = listener
   }
 
-  /** See `Remote.agreedLevel`. */
+  /** See `RemotePeer.agreedLevel`. */
   agreedLevelOf(id: MemberId): number {
     return this.#remotes.get(id)?.agreedLevel ?? 0
   }
@@ -138,28 +141,28 @@ export class PeerTransport implements Transport {
   /** Ends every stream, timer and snapshot, within `closeMs`. No event follows the call. */
   async close(): Promise<void> {
     this.#isClosed = true
-    for (const giveUp of this.#snapshots.values()) giveUp()
+    for (const cancel of this.#snapshots.values()) cancel()
     for (const remote of this.#remotes.values()) this.#closeRemote(remote)
     this.#remotes.clear()
     await Promise.all(this.#closings)
   }
 
   #open(id: MemberId, urls: readonly string[]): void {
-    this.#remotes.set(id, new Remote(id, urls, this.#options, this.#log, this.counters))
+    this.#remotes.set(id, new RemotePeer(id, urls, this.#options, this.#log, this.counters))
   }
 
-  #forget(remote: Remote): void {
+  #removePeer(remote: RemotePeer): void {
     this.#remotes.delete(remote.id)
     this.#snapshots.get(remote.id)?.()
     this.#closeRemote(remote)
   }
 
-  #closeRemote(remote: Remote): void {
-    this.#hold(new Promise<void>((resolve) => remote.close(resolve)))
+  #closeRemote(remote: RemotePeer): void {
+    this.#trackClosing(new Promise<void>((resolve) => remote.close(resolve)))
   }
 
-  /** Has `close` wait for it. */
-  #hold(closing: Promise<void>): void {
+  /** Makes `close` wait for this promise. */
+  #trackClosing(closing: Promise<void>): void {
     this.#closings.add(closing)
     void closing.then(() => this.#closings.delete(closing))
   }

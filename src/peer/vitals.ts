@@ -1,11 +1,9 @@
 /**
- * What members keep telling each other while they run: how much room each has for its data, and what time it is there.
+ * Wire format and route for the vitals that running members exchange periodically: free capacity and wall clock.
+ * `server/health/peer-vitals.ts` schedules the exchange and acts on it.
  *
- * Owns: the shape on the wire, the check of everything received, the route that answers. Leaves to others: asking (`client.ts`), when, and
- * what follows from it (`server/health/peer-vitals.ts`).
- *
- * `POST …/vitals?room=STAGE&wallMs=MS&storeLimit=BYTES&limitedBy=disk&allowance=small` tells a member's own and is answered with the other's.
- * `room` stands for disk and memory alike.
+ * `POST …/vitals?room=STAGE&wallMs=MS&storeLimit=BYTES&limitedBy=disk&allowance=small` sends the caller's vitals, and the response has the
+ * receiver's. `room` is the capacity stage, and covers both disk and memory.
  */
 
 import { stringify } from 'node:querystring'
@@ -18,34 +16,34 @@ import { senderOf } from './handshake.ts'
 const VITALS_PATH = '/muster/v1/peer/vitals'
 
 /**
- * How much room a member has for its data, from most to least. `low`: somebody should look. `full`: what would grow the store is refused if
- * too few members have room. `out`: it cannot take what others still take.
+ * A member's free capacity for data, from most to least. `low`: an operator should check. `full`: writes that grow the store are rejected
+ * if too few members have capacity. `out`: the member cannot store writes that the others still accept.
  */
-export const ROOM_STAGES = ['ample', 'low', 'full', 'out'] as const
-export type RoomStage = (typeof ROOM_STAGES)[number]
+export const CAPACITY_STAGES = ['ample', 'low', 'full', 'out'] as const
+export type CapacityStage = (typeof CAPACITY_STAGES)[number]
 
 /** Which writes a member's free disk space allows, from most to least. Each allowance includes those after it. */
-export const ALLOWANCES = ['all', 'small', 'deletes'] as const
-export type Allowance = (typeof ALLOWANCES)[number]
+export const WRITE_ALLOWANCES = ['all', 'small', 'deletes'] as const
+export type WriteAllowance = (typeof WRITE_ALLOWANCES)[number]
 
-/** An optional field that cannot be understood is dropped, since a later release may have more values. */
+/** An optional field with an unknown value is dropped, since a later release may add values. */
 const VITALS = v.object({
-  room: v.picklist(ROOM_STAGES),
+  room: v.picklist(CAPACITY_STAGES),
   /** Wall time, milliseconds since 1970. */
   wallMs: v.pipe(v.number(), v.finite()),
-  /** Bytes of store that its memory and the size of its disk are enough for. */
+  /** The largest store, in bytes, that the member's memory and disk size allow. */
   storeLimit: v.fallback(v.optional(v.pipe(COUNT, v.minValue(1))), undefined),
-  /** Missing: by memory. */
+  /** Absent if memory sets that limit. */
   limitedBy: v.fallback(v.optional(v.literal('disk')), undefined),
-  /** Missing: all. 1.3.0 neither sends nor reads it. */
-  allowance: v.fallback(v.optional(v.picklist(ALLOWANCES)), undefined),
+  /** Absent means `all`. Release 1.3.0 neither sends nor reads it. */
+  allowance: v.fallback(v.optional(v.picklist(WRITE_ALLOWANCES)), undefined),
 })
-export type Vitals = Readonly<v.InferOutput<typeof VITALS>>
+export type MemberVitals = Readonly<v.InferOutput<typeof VITALS>>
 
-/** The member behind the port. */
+/** The member's operation that the route calls. */
 export interface VitalsPort {
-  /** Takes what `from` tells of itself, and tells the same of this member. */
-  exchange(from: MemberId, vitals: Vitals): Vitals
+  /** Records the vitals of `from`, and returns those of this member. */
+  exchange(from: MemberId, vitals: MemberVitals): MemberVitals
 }
 
 export function serveVitals(routes: FastifyInstance, port: VitalsPort): void {
@@ -57,12 +55,12 @@ export function serveVitals(routes: FastifyInstance, port: VitalsPort): void {
   })
 }
 
-/** Where a member tells `vitals`. */
-export function vitalsPath(vitals: Vitals): string {
+/** The request path that carries `vitals` in its query. */
+export function vitalsPath(vitals: MemberVitals): string {
   return `${VITALS_PATH}?${stringify({ ...vitals })}`
 }
 
-/** Throws when these are no vitals. */
-export function parseVitals(text: string): Vitals {
+/** Throws if the text is not valid vitals. */
+export function parseVitals(text: string): MemberVitals {
   return parseWith(VITALS, JSON.parse(text))
 }

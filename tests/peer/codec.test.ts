@@ -94,7 +94,7 @@ describe('codec', () => {
     const second = encoder.encode([append('a', 'c', 0, [...entries])])
     expect(second.parts[1]).toBe(first.parts[1])
     expect(contentOf(second).equals(contentOf(first))).toBe(true)
-    encoder.forget()
+    encoder.clearCache()
     expect(encoder.encode([append('a', 'b', 0, entries)]).parts[1]).not.toBe(first.parts[1])
   })
 

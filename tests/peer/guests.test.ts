@@ -29,7 +29,7 @@ describe('a member that nobody told us of', () => {
     fresh.meet(old)
     fresh.transport.send([heartbeat('a', 'b', 1)])
     await eventually('its stream stands', () => old.server.connected().includes(fresh.id))
-    expect(old.transport.isGuest(fresh.id)).toBe(true)
+    expect(old.transport.isUnknownPeer(fresh.id)).toBe(true)
     expect(old.transport.status().map(({ id, urls }) => [id, urls])).toEqual([['a', ['http://127.0.0.1:1']]])
   })
 
@@ -59,7 +59,7 @@ describe('a member that nobody told us of', () => {
   })
 
   test('may dial again before the end of its first stream is seen, also where there is no room for another', async () => {
-    const old = await member({ id: 'b', ...knowsNobody, limits: { guestsMax: 1 } })
+    const old = await member({ id: 'b', ...knowsNobody, limits: { unknownPeersMax: 1 } })
     const first = await newcomer('a')
     first.meet(old)
     await eventually('its stream stands', () => old.server.connected().length === 1)
@@ -69,7 +69,7 @@ describe('a member that nobody told us of', () => {
     await eventually('the old stream is closed', () => !first.isConnectedTo(old))
     await first.close()
     // The first may have dialled once more before it ended, and have cost the second its stream: then that comes again.
-    await eventually('the second is a guest', () => old.transport.isGuest(again.id))
+    await eventually('the second is a guest', () => old.transport.isUnknownPeer(again.id))
     await eventually('it is heard', () => {
       again.transport.send([heartbeat('a', 'b', 1)])
       return old.received.length > 0
@@ -85,7 +85,7 @@ describe('a member that nobody told us of', () => {
     fresh.transport.send([heartbeat('a', 'b', 1)])
     await eventually('it is heard', () => old.transport.counters.of(fresh.id).receivedMessages > 0)
     await fresh.close()
-    await eventually('the guest is forgotten', () => !old.transport.isGuest(fresh.id))
+    await eventually('the guest is forgotten', () => !old.transport.isUnknownPeer(fresh.id))
     expect(old.transport.counters.of(fresh.id).receivedMessages).toBe(0)
   })
 
@@ -106,15 +106,15 @@ describe('a member that nobody told us of', () => {
     fresh.meet(old)
     const known = () => old.transport.status().map((remote) => remote.urls)
     await eventually('its stream stands', () => fresh.isConnectedTo(old))
-    expect(old.transport.welcome(fresh.id, ['http://127.0.0.1:2'])).toBe(true)
+    expect(old.transport.addUnknownPeer(fresh.id, ['http://127.0.0.1:2'])).toBe(true)
     expect(known()).toEqual([['http://127.0.0.1:2']])
     old.transport.setRemotes(new Map([[fresh.id, ['http://127.0.0.1:3']]]))
-    expect(old.transport.welcome(fresh.id, ['http://127.0.0.1:2'])).toBe(true)
+    expect(old.transport.addUnknownPeer(fresh.id, ['http://127.0.0.1:2'])).toBe(true)
     expect(known()).toEqual([['http://127.0.0.1:3']])
   })
 
   test('is refused when there are too many such, or when it does not say where it is', async () => {
-    const old = await member({ id: 'b', ...knowsNobody, limits: { guestsMax: 1 } })
+    const old = await member({ id: 'b', ...knowsNobody, limits: { unknownPeersMax: 1 } })
     const first = await newcomer('a')
     first.meet(old)
     await eventually('its stream stands', () => old.server.connected().length === 1)

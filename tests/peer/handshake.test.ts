@@ -3,12 +3,12 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
-  checkConsent,
-  checkGreeting,
-  consentHeaders,
-  greetingHeaders,
-  parseRefusal,
-  refusalBody,
+  checkHandshakeRequest,
+  checkHandshakeResponse,
+  handshakeRequestHeaders,
+  handshakeResponseHeaders,
+  parseRejection,
+  rejectionBody,
 } from '../../src/peer/handshake.ts'
 import type { PeerIdentity } from '../../src/peer/options.ts'
 import { memberId } from '../../src/raft/types.ts'
@@ -20,11 +20,11 @@ const b = memberId('b')
 const alice = identityOf('a')
 const bob: PeerIdentity = { ...alice, memberId: b }
 const everybody = { isMember: () => true, isRemoved: () => false }
-const fromAlice = greetingHeaders(alice, b)
+const fromAlice = handshakeRequestHeaders(alice, b)
 
 describe('greeting', () => {
   test('two members of one cluster with the same settings agree', () => {
-    expect(checkGreeting(fromAlice, bob, everybody)).toEqual({ from: a, protocol: 4 })
+    expect(checkHandshakeRequest(fromAlice, bob, everybody)).toEqual({ from: a, protocol: 4 })
   })
 
   test.each([
@@ -51,14 +51,14 @@ describe('greeting', () => {
     ['a protocol upside down', { 'muster-protocol': '3-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
     ['a protocol zero', { 'muster-protocol': '0-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
   ])('%s is refused', (_what, change, status, code, named) => {
-    const refusal = checkGreeting({ ...fromAlice, ...change }, bob, everybody)
+    const refusal = checkHandshakeRequest({ ...fromAlice, ...change }, bob, everybody)
     expect(refusal).toMatchObject({ status, code })
     for (const part of named) expect(refusal).toHaveProperty('message', expect.stringContaining(part))
   })
 
   test.each(Object.keys(fromAlice))('a greeting without %s is refused by that name', (header) => {
     const { [header]: _left, ...rest } = fromAlice
-    expect(checkGreeting(rest, bob, everybody)).toEqual({
+    expect(checkHandshakeRequest(rest, bob, everybody)).toEqual({
       status: 400,
       code: 'MUSTER_PEER_BAD_HANDSHAKE',
       message: `header "${header}" is missing`,
@@ -68,30 +68,32 @@ describe('greeting', () => {
   test('a stranger and a removed member are told which they are', () => {
     const unknown = { isMember: () => false, isRemoved: () => false }
     const removed = { isMember: () => false, isRemoved: () => true }
-    expect(checkGreeting(fromAlice, bob, unknown)).toMatchObject({ status: 403, code: 'MUSTER_PEER_UNKNOWN' })
-    expect(checkGreeting(fromAlice, bob, removed)).toMatchObject({ status: 410, code: 'MUSTER_PEER_REMOVED' })
+    expect(checkHandshakeRequest(fromAlice, bob, unknown)).toMatchObject({ status: 403, code: 'MUSTER_PEER_UNKNOWN' })
+    expect(checkHandshakeRequest(fromAlice, bob, removed)).toMatchObject({ status: 410, code: 'MUSTER_PEER_REMOVED' })
   })
 
   test('a member of another cluster is not told whether it was removed from this one', () => {
     const removed = { isMember: () => false, isRemoved: () => true }
-    expect(checkGreeting({ ...fromAlice, 'muster-cluster-id': 'c2' }, bob, removed)).toMatchObject({
+    expect(checkHandshakeRequest({ ...fromAlice, 'muster-cluster-id': 'c2' }, bob, removed)).toMatchObject({
       code: 'MUSTER_PEER_CLUSTER',
     })
   })
 
   test('a member that also speaks a later protocol meets us at the newest that both speak', () => {
-    expect(checkGreeting({ ...fromAlice, 'muster-protocol': '1-9' }, bob, everybody)).toMatchObject({ protocol: 4 })
+    expect(checkHandshakeRequest({ ...fromAlice, 'muster-protocol': '1-9' }, bob, everybody)).toMatchObject({
+      protocol: 4,
+    })
   })
 
   test('a member of 1.3.0 is welcome until the cluster has fences', () => {
     const released = { ...fromAlice, 'muster-protocol': '1-3' }
-    const at = (inUse: number) => checkGreeting(released, { ...bob, levels: { inUse, agreed: 4 } }, everybody)
+    const at = (inUse: number) => checkHandshakeRequest(released, { ...bob, levels: { inUse, agreed: 4 } }, everybody)
     expect([at(1), at(3)]).toMatchObject([{ protocol: 3 }, { protocol: 3 }])
     expect(at(4)).toMatchObject({ status: 409, code: 'MUSTER_PEER_PROTOCOL' })
   })
 
   test.each(['1-1', '2-2'])('a member that speaks only the protocols %s is refused with the upgrade step', (range) => {
-    expect(checkGreeting({ ...fromAlice, 'muster-protocol': range }, bob, everybody)).toMatchObject({
+    expect(checkHandshakeRequest({ ...fromAlice, 'muster-protocol': range }, bob, everybody)).toMatchObject({
       code: 'MUSTER_PEER_PROTOCOL',
       message: expect.stringMatching(/Upgrade it to 1.3.0 first, or stop all members/),
     })
@@ -101,7 +103,7 @@ describe('greeting', () => {
     const header = fc.oneof(fc.constantFrom('', '3-4', 'c1', 'a', 'b', '100', '1000'), fc.string())
     fc.assert(
       fc.property(fc.dictionary(fc.constantFrom(...Object.keys(fromAlice)), header), (headers) => {
-        const answer = checkGreeting(headers, bob, everybody)
+        const answer = checkHandshakeRequest(headers, bob, everybody)
         if ('from' in answer) return
         expect(answer.status).toBeGreaterThanOrEqual(400)
         expect(answer.status).toBeLessThan(500)
@@ -113,10 +115,10 @@ describe('greeting', () => {
 })
 
 describe('consent', () => {
-  const consent = consentHeaders(bob, { from: a, protocol: 4, guestUrls: undefined })
+  const consent = handshakeResponseHeaders(bob, { from: a, protocol: 4, unknownPeerUrls: undefined })
 
   test('the member that we meant is believed', () => {
-    expect(checkConsent(consent, alice, b)).toBeUndefined()
+    expect(checkHandshakeResponse(consent, alice, b)).toBeUndefined()
   })
 
   test.each([
@@ -124,24 +126,26 @@ describe('consent', () => {
     ['another cluster', { 'muster-cluster-id': 'c2' }, 'MUSTER_PEER_CLUSTER'],
     ['a protocol that we do not speak', { 'muster-protocol': '7-7' }, 'MUSTER_PEER_BAD_HANDSHAKE'],
   ])('%s is not', (_what, change, code) => {
-    expect(checkConsent({ ...consent, ...change }, alice, b)).toMatchObject({ code })
+    expect(checkHandshakeResponse({ ...consent, ...change }, alice, b)).toMatchObject({ code })
   })
 
   test('a server that upgrades without a word of ours is not', () => {
-    expect(checkConsent({ upgrade: 'muster-raft' }, alice, b)).toMatchObject({ code: 'MUSTER_PEER_BAD_HANDSHAKE' })
+    expect(checkHandshakeResponse({ upgrade: 'muster-raft' }, alice, b)).toMatchObject({
+      code: 'MUSTER_PEER_BAD_HANDSHAKE',
+    })
   })
 })
 
 describe('refusal', () => {
   test('code and message arrive as they were sent', () => {
-    const refusal = checkGreeting({ ...fromAlice, 'muster-cluster-id': 'c2' }, bob, everybody)
-    expect('status' in refusal && parseRefusal(409, refusalBody(refusal))).toEqual(refusal)
+    const refusal = checkHandshakeRequest({ ...fromAlice, 'muster-cluster-id': 'c2' }, bob, everybody)
+    expect('status' in refusal && parseRejection(409, rejectionBody(refusal))).toEqual(refusal)
   })
 
   test.each(['', '<html>', '{}', '{"code":"NO_SUCH_CODE","message":"x"}', '{"code":1}', 'null', '[]'])(
     'the answer %j of some other server is no refusal of ours',
     (body) => {
-      expect(parseRefusal(502, body)).toEqual({
+      expect(parseRejection(502, body)).toEqual({
         status: 502,
         code: 'MUSTER_PEER_UNREACHABLE',
         message: 'answered with status 502, which is not a muster handshake',

@@ -1,7 +1,7 @@
 /** Members tell each other how they are: over real sockets, to members only, and whatever is answered. */
 import { expect, onTestFinished, test } from 'vitest'
 import { PeerClient } from '../../src/peer/client.ts'
-import { greetingHeaders } from '../../src/peer/handshake.ts'
+import { handshakeRequestHeaders } from '../../src/peer/handshake.ts'
 import { parseReport } from '../../src/peer/report.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { TestMember } from '../support/peer-members.ts'
@@ -55,7 +55,7 @@ test('strangers are told nothing, and change nothing', async () => {
 test('a caller that is not yet known as a member gets no report, though it names its peer URLs', async () => {
   const { asked, url } = await reporting(false)
   const identity = { ...new TestMember({ id: 'a' }).identity, peerUrls: ['http://127.0.0.1:1'] }
-  const headers = greetingHeaders(identity, memberId('b'))
+  const headers = handshakeRequestHeaders(identity, memberId('b'))
   const response = await fetch(`${url}/muster/v1/peer/report`, { headers })
   expect([response.status, await response.text()]).toEqual([403, expect.stringContaining('for members only')])
   expect(asked).toEqual([])

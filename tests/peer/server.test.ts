@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net'
 import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
 import { FrameEncoder } from '../../src/peer/codec.ts'
-import { greetingHeaders } from '../../src/peer/handshake.ts'
+import { handshakeRequestHeaders } from '../../src/peer/handshake.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { eventually } from '../support/eventually.ts'
 import {
@@ -175,8 +175,8 @@ describe('a stranger', () => {
   })
 
   test.each([
-    ['another path', upgradeRequest(greetingHeaders(identityOf('b'), memberId('a')), '/members'), 404],
-    ['another verb', upgradeRequest(greetingHeaders(identityOf('b'), memberId('a')), undefined, 'PUT'), 404],
+    ['another path', upgradeRequest(handshakeRequestHeaders(identityOf('b'), memberId('a')), '/members'), 404],
+    ['another verb', upgradeRequest(handshakeRequestHeaders(identityOf('b'), memberId('a')), undefined, 'PUT'), 404],
     ['no handshake', upgradeRequest({}), 400],
   ])('that asks for an upgrade with %s is refused', async (_what, request, status) => {
     const a = await member({ id: 'a' })
@@ -198,7 +198,7 @@ describe('a stranger', () => {
   test('that resets its connection at any moment harms nothing', async () => {
     const { a, fine } = await pair()
     const request = upgradeRequest(
-      greetingHeaders({ ...identityOf('e'), clusterId: 'c2', heartbeatMs: 1, electionMs: 1 }, memberId('a')),
+      handshakeRequestHeaders({ ...identityOf('e'), clusterId: 'c2', heartbeatMs: 1, electionMs: 1 }, memberId('a')),
     )
     for (const text of ['', 'GET ', request.slice(0, -2), request, upgradeRequest({}, '/x')]) {
       const stranger = new Stranger(a)
@@ -213,7 +213,7 @@ describe('a stranger', () => {
 
 describe('a stream', () => {
   const identity = identityOf('b')
-  const greeting = upgradeRequest(greetingHeaders(identity, memberId('a')))
+  const greeting = upgradeRequest(handshakeRequestHeaders(identity, memberId('a')))
 
   function frames(...contents: readonly Uint8Array[]): Buffer {
     return Buffer.concat(

@@ -3,7 +3,7 @@
 import { connect } from 'node:net'
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { encodeInstallSnapshot } from '../../src/peer/codec.ts'
-import { greetingHeaders } from '../../src/peer/handshake.ts'
+import { handshakeRequestHeaders } from '../../src/peer/handshake.ts'
 import type { SnapshotSink, SnapshotSource } from '../../src/peer/options.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { eventually } from '../support/eventually.ts'
@@ -344,7 +344,7 @@ describe('one at a time', () => {
     const { a, b } = await pair({ source: chunkSource([Buffer.alloc(10)]) }, { sink: gated.sink })
     a.transport.sendSnapshot(b.id, MESSAGE)
     await eventually('the sink has begun', () => gated.hasBegun)
-    const response = await post(b, greetingHeaders(a.identity, b.id))
+    const response = await post(b, handshakeRequestHeaders(a.identity, b.id))
     expect(response.status).toBe(409)
     expect(await response.json()).toMatchObject({ code: 'MUSTER_PEER_SNAPSHOT_BUSY' })
     gated.open()
@@ -365,7 +365,7 @@ async function post(to: TestMember, headers: Record<string, string>): Promise<Re
 }
 
 describe('a snapshot from a stranger', () => {
-  const greeting = greetingHeaders(identityOf('a'), memberId('b'))
+  const greeting = handshakeRequestHeaders(identityOf('a'), memberId('b'))
 
   test.each([
     ['another cluster', { 'muster-cluster-id': 'c2' }, 409, 'MUSTER_PEER_CLUSTER'],

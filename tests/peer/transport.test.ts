@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http'
 import { type AddressInfo, createServer as createTcpServer } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import type { RemoteStatus } from '../../src/peer/remote.ts'
+import type { RemoteStatus } from '../../src/peer/remote-peer.ts'
 import { Stream } from '../../src/peer/stream.ts'
 import type { Message, Propose } from '../../src/raft/message.ts'
 import { EntryKind, memberId } from '../../src/raft/types.ts'
@@ -68,7 +68,7 @@ describe('dialling', () => {
   })
 
   test('a stream that broke soon after it opened is dialled again with back-off only', async () => {
-    const a = await member({ id: 'a', limits: { settledMs: 60_000, backoffMsMin: 60_000, backoffMsMax: 60_000 } })
+    const a = await member({ id: 'a', limits: { stableStreamMs: 60_000, backoffMsMin: 60_000, backoffMsMax: 60_000 } })
     const b = await member({ id: 'b' })
     const proxy = await proxyTo(() => b.port)
     dial(a, 'b', proxy.url)

@@ -1,13 +1,13 @@
 /** Members tell each other of their room and their clocks: both sides by one question, members only. */
 import { expect, onTestFinished, test } from 'vitest'
 import { PeerClient } from '../../src/peer/client.ts'
-import type { Vitals } from '../../src/peer/vitals.ts'
+import type { MemberVitals } from '../../src/peer/vitals.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { TestMember } from '../support/peer-members.ts'
 import { REPORT, reportingMember, serverThat } from '../support/reporting-member.ts'
 
 const REPORTS = { report: async () => REPORT, handOver: async () => undefined }
-const OWN: Vitals = { room: 'low', wallMs: 1_700_000_000_000.5 }
+const OWN: MemberVitals = { room: 'low', wallMs: 1_700_000_000_000.5 }
 
 function askerOf(url: string): PeerClient {
   const { identity } = new TestMember({ id: 'a' })
@@ -18,7 +18,7 @@ function askerOf(url: string): PeerClient {
 
 async function telling(isMember: boolean) {
   const heard: unknown[] = []
-  const exchange = (from: string, vitals: Vitals): Vitals => {
+  const exchange = (from: string, vitals: MemberVitals): MemberVitals => {
     heard.push([from, vitals])
     return { room: 'full', wallMs: 7 }
   }

@@ -33,7 +33,7 @@ export class ComparedTree {
     this.id = memberId(id)
     const own: ComparisonPort = {
       digestAt: (index, signal) => this.comparisons.digestAt(index, signal),
-      judged: (verdict) => this.comparisons.judged(verdict),
+      onComparisonResult: (verdict) => this.comparisons.onComparisonResult(verdict),
     }
     this.peer = new TestMember({ id, ...(port === null ? {} : { comparisons: port ?? own }) })
     this.alarms = new Alarms(this.peer.log)

@@ -30,7 +30,7 @@ export const QUICK_LIMITS: PeerLimits = {
   dialTimeoutMs: 2_000,
   backoffMsMin: 10,
   backoffMsMax: 100,
-  settledMs: 0,
+  stableStreamMs: 0,
   requestHeadMs: 2_000,
   closeMs: 200,
 }

@@ -4,7 +4,7 @@
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { onTestFinished } from 'vitest'
-import { eachFigure, type MemberReport, type ReportPort } from '../../src/peer/report.ts'
+import { mapMetrics, type PeerReport, type ReportPort } from '../../src/peer/report.ts'
 import { PeerServer } from '../../src/peer/server.ts'
 import type { VitalsPort } from '../../src/peer/vitals.ts'
 import { memberId } from '../../src/raft/types.ts'
@@ -12,13 +12,13 @@ import { freePort } from './free-port.ts'
 import { collectingSink, QUICK_LIMITS, realClock, TestMember } from './peer-members.ts'
 
 /** What a leader `b` with a follower `a` may say. */
-export const REPORT: MemberReport = {
+export const REPORT: PeerReport = {
   ...{ role: 'leader', leader: memberId('b'), leaderSinceMs: 5, term: 3, raftIndex: 9, storeIndex: 8, lastIndex: 9 },
   ...{ version: '1.2.3', startMs: 1, dataBytes: 4096, diskBytes: null, diskFreeBytes: null },
   alarms: [{ code: 'MUSTER_DATA_DAMAGED', text: 'do this' }],
   followers: [{ id: memberId('a'), matchIndex: 7 }],
-  now: eachFigure(() => 1),
-  figures: { fromMs: 5_000, everyMs: 5_000, values: eachFigure(() => [1, null]) },
+  now: mapMetrics(() => 1),
+  figures: { fromMs: 5_000, everyMs: 5_000, values: mapMetrics(() => [1, null]) },
 }
 
 export interface ReportingMember {

@@ -7,7 +7,7 @@
 import type { ClusterPort, HandOverAnswer } from '../../http/muster/cluster-report.ts'
 import { type PeerClient, PeerClients } from '../../peer/client.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
-import type { MemberReport, ReportPort } from '../../peer/report.ts'
+import type { PeerReport, ReportPort } from '../../peer/report.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -47,7 +47,7 @@ export class ClusterView implements ClusterPort {
   readonly #parts: ClusterViewParts
   readonly #peers: PeerClients
   /** The last report of each other member. */
-  readonly #last = new Map<MemberId, { readonly report: MemberReport; readonly atMs: number }>()
+  readonly #last = new Map<MemberId, { readonly report: PeerReport; readonly atMs: number }>()
   /** The latest to have begun. */
   #round: Round | undefined
   /** What those who wait for the next one want. */
@@ -125,7 +125,7 @@ export class ClusterView implements ClusterPort {
 
   #tell(
     { clusterId, heartbeatMs, electionMs }: PeerIdentity,
-    answers: ReadonlyMap<MemberId, MemberReport | undefined>,
+    answers: ReadonlyMap<MemberId, PeerReport | undefined>,
   ): object {
     const { replica, transport } = this.#parts
     const { learners } = replica.members.membership
@@ -173,7 +173,7 @@ export class ClusterView implements ClusterPort {
 }
 
 /** Entries that the leader has and a member lacks. Null: unknown. A leader counts from 0 for a member that it has not reached yet. */
-function behindOf(leading: MemberReport | undefined, matchIndex: number | undefined, isHere: boolean): number | null {
+function behindOf(leading: PeerReport | undefined, matchIndex: number | undefined, isHere: boolean): number | null {
   if (leading === undefined || matchIndex === undefined || (matchIndex === 0 && !isHere)) return null
   return leading.lastIndex - matchIndex
 }

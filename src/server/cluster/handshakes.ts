@@ -5,7 +5,7 @@
  * the list says. Leaves to others: whose messages count (`replica/membership/binding-table.ts`), the headers (`peer/handshake.ts`).
  */
 
-import type { Refusal } from '../../peer/handshake.ts'
+import type { PeerRejection } from '../../peer/handshake.ts'
 import type { PeerIdentity } from '../../peer/options.ts'
 import type { Log } from '../../platform/logger.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
@@ -75,7 +75,7 @@ export class Handshakes {
     clearTimeout(this.#warning)
   }
 
-  readonly objectionTo = (from: MemberId, roster: BindingTableData): Refusal | undefined => {
+  readonly objectionTo = (from: MemberId, roster: BindingTableData): PeerRejection | undefined => {
     const { members, store, alarms } = this.#replica()
     const objection = members.bindings.findMismatch(from, roster)
     if (objection === undefined) return undefined

@@ -8,7 +8,7 @@
 import type { DiskUsage } from '../../disk/usage.ts'
 import { ROLES } from '../../http/muster/status.ts'
 import type { MemberPort } from '../../http/ports.ts'
-import type { MemberReport, ReportPort } from '../../peer/report.ts'
+import type { PeerReport, ReportPort } from '../../peer/report.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { RecentStats } from '../metrics/recent-stats.ts'
@@ -35,7 +35,7 @@ export class MemberReporter implements ReportPort {
     this.#parts = parts
   }
 
-  async report(sinceMs: number): Promise<MemberReport> {
+  async report(sinceMs: number): Promise<PeerReport> {
     const { member, figures, version, data, loading, isPeerPortOpen } = this.#parts
     const { state, leader, leaderSinceWallMs, startWallMs } = member.selfStats()
     const { lastIndex, progress } = member.raftView()

@@ -47,9 +47,9 @@ export function buildPeerServer(
     isRemoved: (other) => replica.store.members.isRemoved(other) && !replica.members.receivesLog(other),
     members: () => replica.store.members.list().map((member) => ({ ...member, id: memberId(member.id) })),
     appliedIndex: () => replica.store.appliedIndex,
-    objectionTo: handshakes.objectionTo,
-    greeted: handshakes.greeted,
-    seat: (wish) => handleJoinRequest({ replica, isConnected, log }, wish),
+    checkBindings: handshakes.objectionTo,
+    onHandshake: handshakes.greeted,
+    handleJoin: (wish) => handleJoinRequest({ replica, isConnected, log }, wish),
     version: () => JSON.stringify({ etcdserver: '2.3.8', etcdcluster: '2.3.0' }),
   })
   return server

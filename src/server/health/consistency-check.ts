@@ -10,7 +10,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises'
 import { PeerClient } from '../../peer/client.ts'
-import type { ComparisonPort, Missed, TreeDigest, Verdict } from '../../peer/comparison.ts'
+import type { ComparisonPort, ComparisonResult, DigestAtIndex, DigestUnavailable } from '../../peer/comparison.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import { every } from '../../platform/every.ts'
@@ -66,7 +66,7 @@ export interface ConsistencyCheckParts {
 interface Answers {
   readonly index: number
   readonly own: OwnDigest
-  readonly others: ReadonlyMap<MemberId, TreeDigest>
+  readonly others: ReadonlyMap<MemberId, DigestAtIndex>
 }
 
 export class ConsistencyCheck implements ComparisonPort {
@@ -79,7 +79,7 @@ export class ConsistencyCheck implements ComparisonPort {
   /** When the last comparison ended, and what it cost this thread. */
   #lastMs: number
   #costMs = 0
-  #verdict: Verdict | undefined
+  #verdict: ComparisonResult | undefined
 
   constructor(parts: ConsistencyCheckParts) {
     this.#parts = parts
@@ -100,14 +100,14 @@ export class ConsistencyCheck implements ComparisonPort {
 
   // Asked by the leader
 
-  async digestAt(index: number, signal: AbortSignal): Promise<TreeDigest | Missed> {
+  async digestAt(index: number, signal: AbortSignal): Promise<DigestAtIndex | DigestUnavailable> {
     const own = await this.#digests.at(index, this.#parts.pace.timeoutMs, signal)
     if (typeof own === 'string') return own
     const { digest, landmarks } = own
     return { index, digest, spacing: landmarks.spacing, sums: landmarks.sums }
   }
 
-  judged(verdict: Verdict): void {
+  onComparisonResult(verdict: ComparisonResult): void {
     const { replica, clock } = this.#parts
     this.#lastMs = clock.monotonicMs()
     for (const id of verdict.groups.flat()) this.#comparedMs.set(id, this.#lastMs)
@@ -176,7 +176,7 @@ export class ConsistencyCheck implements ComparisonPort {
       if (counting === verdict) this.#logPartings(answers)
       this.#verdict = counting
       this.#tellOperator(true)
-      await Promise.all(peers.map((peer) => peer.sendVerdict(counting)))
+      await Promise.all(peers.map((peer) => peer.sendComparisonResult(counting)))
     } finally {
       for (const peer of peers) peer.close()
     }
@@ -209,7 +209,7 @@ export class ConsistencyCheck implements ComparisonPort {
     const over = new AbortController()
     const signal = AbortSignal.any([over.signal, this.#ended.signal])
     let isMissed = false
-    const others = new Map<MemberId, TreeDigest>()
+    const others = new Map<MemberId, DigestAtIndex>()
     const asked = members.map(async (member) => {
       try {
         const answer = await member.digestAt(index, signal)

@@ -4,11 +4,11 @@
  * Owns: who differs from whom, how long that holds, and the sentence for the operator. Pure.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { Verdict } from '../../peer/comparison.ts'
+import type { ComparisonResult } from '../../peer/comparison.ts'
 import type { MemberId } from '../../raft/types.ts'
 
 /** Members with equal digests together, the largest group first. */
-export function judge(index: number, digests: ReadonlyMap<MemberId, string>): Verdict {
+export function judge(index: number, digests: ReadonlyMap<MemberId, string>): ComparisonResult {
   const ids = [...digests.keys()].sort()
   const groups = Map.groupBy(ids, (id) => digests.get(id))
   return { index, groups: [...groups.values()].sort((a, b) => b.length - a.length) }
@@ -18,7 +18,7 @@ export function judge(index: number, digests: ReadonlyMap<MemberId, string>): Ve
  * Those whose data are in doubt. More than half of the voters with equal data are right, since every write was acknowledged by as
  * many; without them anybody may be wrong.
  */
-export function doubted({ groups }: Verdict, voters: readonly MemberId[]): readonly MemberId[] {
+export function doubted({ groups }: ComparisonResult, voters: readonly MemberId[]): readonly MemberId[] {
   const [largest = [], ...others] = groups
   if (others.length === 0) return []
   const isMajority = largest.filter((id) => voters.includes(id)).length > voters.length / 2
@@ -30,11 +30,11 @@ export function doubted({ groups }: Verdict, voters: readonly MemberId[]): reado
  * being down for example. What was found again keeps the index at which it was found first.
  */
 export function succeeding(
-  before: Verdict | undefined,
-  now: Verdict,
+  before: ComparisonResult | undefined,
+  now: ComparisonResult,
   voters: readonly MemberId[],
   isMember: (id: MemberId) => boolean,
-): Verdict {
+): ComparisonResult {
   if (before === undefined || before.groups.length === 1) return now
   if (isDeepStrictEqual(before.groups, now.groups)) return before
   const asked = now.groups.flat()
@@ -43,7 +43,11 @@ export function succeeding(
 }
 
 /** One sentence: what was found, and what to do. */
-export function sentenceOf(verdict: Verdict, voters: readonly MemberId[], nameOf: (id: MemberId) => string): string {
+export function sentenceOf(
+  verdict: ComparisonResult,
+  voters: readonly MemberId[],
+  nameOf: (id: MemberId) => string,
+): string {
   const all = verdict.groups.flat()
   const doubtful = doubted(verdict, voters)
   const sound = all.filter((id) => !doubtful.includes(id))

@@ -5,7 +5,7 @@
  */
 
 import { reserveOf } from '../../disk/spare-space.ts'
-import { ROOM_STAGES, type RoomStage } from '../../peer/vitals.ts'
+import { CAPACITY_STAGES, type CapacityStage } from '../../peer/vitals.ts'
 import type { MemberId } from '../../raft/types.ts'
 
 /** The rule: a disk holds the reserve, and the store so many times. Once as it is saved, once for a new copy, and once for LevelDB's garbage. */
@@ -44,7 +44,7 @@ export interface Measured {
 export type Bound = 'disk' | 'quota'
 
 export interface Space {
-  readonly stage: RoomStage
+  readonly stage: CapacityStage
   readonly bound: Bound
   /** Of disk or quota, until the store may not grow; negative when it is past that. */
   readonly leftBytes: number
@@ -56,7 +56,7 @@ export interface Space {
  * @param quotaBytes 0 or less: none.
  * @param before The stage until now.
  */
-export function judgeSpace(measured: Measured, quotaBytes: number, before: RoomStage): Space {
+export function judgeSpace(measured: Measured, quotaBytes: number, before: CapacityStage): Space {
   const { diskBytes, fileBytes, storeBytes } = measured
   const leftOnDisk = roomFor(measured) - Math.max(COPIES * storeBytes, fileBytes)
   const disk: Space = { stage: stageOf(leftOnDisk, warningOf(diskBytes), before), bound: 'disk', leftBytes: leftOnDisk }
@@ -65,7 +65,7 @@ export function judgeSpace(measured: Measured, quotaBytes: number, before: RoomS
   // Clients cannot help garbage and second copies, so these use up no quota.
   const leftBytes = taken - Math.min(fileBytes, storeBytes + QUOTA_SHARES * shareOf(diskBytes, quotaBytes))
   const quota: Space = { stage: stageOf(leftBytes, warningOf(taken), before), bound: 'quota', leftBytes }
-  return ROOM_STAGES.indexOf(quota.stage) >= ROOM_STAGES.indexOf(disk.stage) ? quota : disk
+  return CAPACITY_STAGES.indexOf(quota.stage) >= CAPACITY_STAGES.indexOf(disk.stage) ? quota : disk
 }
 
 /** The size of the store that a disk is enough for, if nothing else is on it. */
@@ -87,7 +87,7 @@ export function isCompactionDue(
   now: Measured,
   compacted: Measured | undefined,
   quotaBytes: number,
-  stage: RoomStage,
+  stage: CapacityStage,
 ): boolean {
   const isOverQuota = quotaBytes > 0 && now.fileBytes > Math.max(quotaBytes, QUOTA_BYTES_MIN) * (1 - 2 * WARNING_PART)
   // The store may yet grow into the room that garbage takes, and a compaction needs room itself.
@@ -125,7 +125,7 @@ export function shareOf(diskBytes: number, quotaBytes: number): number {
  *
  * @param stageOf Undefined: it does not answer, and so is of no help either.
  */
-export function isFull(voters: readonly MemberId[], stageOf: (id: MemberId) => RoomStage | undefined): boolean {
+export function isFull(voters: readonly MemberId[], stageOf: (id: MemberId) => CapacityStage | undefined): boolean {
   const stages = voters.map(stageOf)
   const withRoom = stages.filter((stage) => stage === 'ample' || stage === 'low').length
   return stages.some((stage) => stage === 'full' || stage === 'out') && withRoom * 2 <= voters.length
@@ -141,7 +141,7 @@ function warningOf(bytes: number): number {
 }
 
 /** @param margin The store is low on room from so much on. */
-function stageOf(leftBytes: number, margin: number, before: RoomStage): RoomStage {
+function stageOf(leftBytes: number, margin: number, before: CapacityStage): CapacityStage {
   const relief = margin * RELIEF_PART
   if (leftBytes <= (before === 'full' || before === 'out' ? relief : 0)) return 'full'
   return leftBytes <= (before === 'ample' ? margin : 2 * margin) ? 'low' : 'ample'

@@ -9,7 +9,7 @@
 import type { Database } from '../../disk/database.ts'
 import { reserveOf } from '../../disk/spare-space.ts'
 import type { DiskSpace } from '../../disk/usage.ts'
-import type { Allowance, RoomStage } from '../../peer/vitals.ts'
+import type { CapacityStage, WriteAllowance } from '../../peer/vitals.ts'
 import { every } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
@@ -48,7 +48,7 @@ const DIP_MS_MAX = 3_000
 const LOOK_PART = 1 / 16
 const LOOK_BYTES_MIN = 256 * 1024
 /** Compaction rests so many times as long as it took, and at least so long. Who waits for room waits for it. */
-const REST_SHARES = { ample: 10, low: 10, full: 1, out: 1 } as const satisfies Record<RoomStage, number>
+const REST_SHARES = { ample: 10, low: 10, full: 1, out: 1 } as const satisfies Record<CapacityStage, number>
 const REST_MS_MIN = 500
 /** While garbage is using up the reserve. */
 const URGENT_REST_MS = 20
@@ -80,12 +80,12 @@ const WHY = {
     low: 'the data of this member come close to --quota-backend-bytes',
     full: 'the data of this member have reached --quota-backend-bytes',
   },
-} as const satisfies Record<Bound, Record<Exclude<RoomStage, 'ample' | 'out'>, string>>
+} as const satisfies Record<Bound, Record<Exclude<CapacityStage, 'ample' | 'out'>, string>>
 
 const WHY_OUT = {
   small: 'the disk of this member has almost no room left to compact its data, so it refuses large writes',
   deletes: 'the disk of this member is full, so it takes no changes except deletes',
-} as const satisfies Record<Exclude<Allowance, 'all'>, string>
+} as const satisfies Record<Exclude<WriteAllowance, 'all'>, string>
 
 const NO_COPY =
   'this member cannot catch up or repair its data, because its disk has no room for a second copy of the keys'
@@ -114,7 +114,7 @@ export class SpaceWatch {
   #measured: Measured | undefined
   #hasLooked = false
   #shortage: Shortage | undefined
-  #allowance: Allowance = 'all'
+  #allowance: WriteAllowance = 'all'
   /** Of the writes that were let in since the last measurement began. */
   #claimedBytes = 0
   /** What is free and what the data take, added up: the latest sums, of which an older one is larger than any that follows. */
@@ -136,11 +136,11 @@ export class SpaceWatch {
     this.#parts = parts
   }
 
-  get stage(): RoomStage {
+  get stage(): CapacityStage {
     return this.#allowance === 'all' ? this.#space.stage : 'out'
   }
 
-  get allowance(): Allowance {
+  get allowance(): WriteAllowance {
     return this.#allowance
   }
 

@@ -4,7 +4,7 @@
  * Owns: the numbers. `docs/capacity.md` tells them to operators, with the measurements behind them. Leaves to others: how much memory there is
  * (`platform/supervisor/memory-limit.ts`), counting the store (`store/tree/footprint.ts`), watching it (`memory.ts`).
  */
-import type { RoomStage } from '../../peer/vitals.ts'
+import type { CapacityStage } from '../../peer/vitals.ts'
 
 const MIB = 1024 * 1024
 
@@ -51,7 +51,7 @@ export function storeLimitOf(memoryBytes: number): number {
 }
 
 /** Up to `full`. @param before The stage until now. */
-export function judgeMemory(storeBytes: number, limitBytes: number, before: RoomStage): RoomStage {
+export function judgeMemory(storeBytes: number, limitBytes: number, before: CapacityStage): CapacityStage {
   const used = storeBytes / limitBytes
   if (used >= (before === 'full' || before === 'out' ? 1 - RELIEF : 1)) return 'full'
   return used >= (before === 'ample' ? WARNING_FROM : WARNING_FROM - RELIEF) ? 'low' : 'ample'

@@ -5,7 +5,7 @@
  * numbers (`memory-rules.ts`), the limits of the other members (`peer-vitals.ts`), refusing (`clients/write-gate.ts`).
  */
 
-import type { RoomStage, Vitals } from '../../peer/vitals.ts'
+import type { CapacityStage, MemberVitals } from '../../peer/vitals.ts'
 import { every } from '../../platform/every.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import { fitsWithSnapshot, isOut, judgeMemory, pendingBytesMax, storeLimitOf, writeBytesMax } from './memory-rules.ts'
@@ -29,7 +29,7 @@ const WHY = {
   low: 'the keys are filling the memory of this member',
   full: 'the keys take all the memory that this member has for them',
   out: 'the keys take far more memory than this member has for them, so it takes no changes while the others have room',
-} as const satisfies Record<Exclude<RoomStage, 'ample'>, string>
+} as const satisfies Record<Exclude<CapacityStage, 'ample'>, string>
 const NO_SNAPSHOT =
   'this member cannot catch up, because the snapshot of the leader does not fit into its memory: give it as much memory as the others'
 
@@ -40,9 +40,9 @@ export class MemoryWatch {
   #limitBytes: number
   #isLimitedByDisk = false
   #voters = 1
-  #stage: RoomStage = 'ample'
+  #stage: CapacityStage = 'ample'
   /** Of the store against `limitBytes`. */
-  #sharedStage: RoomStage = 'ample'
+  #sharedStage: CapacityStage = 'ample'
   /** What the writes that wait will add. */
   #pendingBytes = 0
   /** The same of writes that timed out, until this member has applied all that it knows to be committed. */
@@ -70,7 +70,7 @@ export class MemoryWatch {
   }
 
   /** Of this member's own memory. */
-  get stage(): RoomStage {
+  get stage(): CapacityStage {
     return this.#stage
   }
 
@@ -85,7 +85,7 @@ export class MemoryWatch {
   }
 
   /** @param told by the voters. The size of a disk limits the store just as memory does. */
-  share(voters: number, told: readonly Pick<Vitals, 'storeLimit' | 'limitedBy'>[]): void {
+  share(voters: number, told: readonly Pick<MemberVitals, 'storeLimit' | 'limitedBy'>[]): void {
     this.#voters = Math.max(1, voters)
     this.#limitBytes = Math.min(this.ownLimitBytes, ...told.flatMap(({ storeLimit }) => storeLimit ?? []))
     this.#isLimitedByDisk = told.some(

@@ -9,7 +9,13 @@
 
 import { type PeerClient, PeerClients } from '../../peer/client.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
-import { type Allowance, ROOM_STAGES, type RoomStage, type Vitals, type VitalsPort } from '../../peer/vitals.ts'
+import {
+  CAPACITY_STAGES,
+  type CapacityStage,
+  type MemberVitals,
+  type VitalsPort,
+  type WriteAllowance,
+} from '../../peer/vitals.ts'
 import type { Message } from '../../raft/message.ts'
 import type { MemberId, Proposal } from '../../raft/types.ts'
 import type { Clock } from '../../replica/ports.ts'
@@ -44,7 +50,7 @@ const FULL_DISKS = {
     'too few members have room to compact their data: new keys and large writes are refused until keys are deleted, or the members that warn get more disk space',
   deletes:
     'the disks of too many members are full: all writes except deletes are refused until keys are deleted, or the members that warn get more disk space',
-} as const satisfies Record<Exclude<Allowance, 'all'>, string>
+} as const satisfies Record<Exclude<WriteAllowance, 'all'>, string>
 
 export interface PeerVitalsParts {
   readonly replica: Pick<Replica, 'id' | 'alarms' | 'roleView' | 'handOver' | 'commitIndex'> & {
@@ -59,7 +65,7 @@ export interface PeerVitalsParts {
   readonly tls: PeerTls | undefined
 }
 
-interface Heard extends Omit<Vitals, 'wallMs'> {
+interface Heard extends Omit<MemberVitals, 'wallMs'> {
   readonly atMs: number
 }
 
@@ -73,7 +79,7 @@ export class PeerVitals implements VitalsPort {
   #isWanted = false
   #hasEnded = false
   #hasSpace = true
-  #clusterAllowance: Allowance = 'all'
+  #clusterAllowance: WriteAllowance = 'all'
 
   constructor(parts: PeerVitalsParts) {
     this.#parts = parts
@@ -148,7 +154,7 @@ export class PeerVitals implements VitalsPort {
     this.#peers.close()
   }
 
-  exchange(from: MemberId, vitals: Vitals): Vitals {
+  exchange(from: MemberId, vitals: MemberVitals): MemberVitals {
     this.#hear(from, vitals)
     this.#judge()
     return this.#own()
@@ -186,12 +192,12 @@ export class PeerVitals implements VitalsPort {
   }
 
   /** Of disk and memory, whichever is shorter. */
-  get #room(): RoomStage {
+  get #room(): CapacityStage {
     const { space, memory } = this.#parts
-    return ROOM_STAGES.indexOf(memory.stage) > ROOM_STAGES.indexOf(space.stage) ? memory.stage : space.stage
+    return CAPACITY_STAGES.indexOf(memory.stage) > CAPACITY_STAGES.indexOf(space.stage) ? memory.stage : space.stage
   }
 
-  #own(): Vitals {
+  #own(): MemberVitals {
     const { clock, memory, replica, space } = this.#parts
     const storeLimit = Math.min(memory.ownLimitBytes, space.limitBytes ?? Number.POSITIVE_INFINITY)
     // A member that cannot catch up acknowledges nothing. Others must not drop entries because they count on it for the majority.
@@ -213,7 +219,7 @@ export class PeerVitals implements VitalsPort {
     const { replica, memory } = this.#parts
     const { voters } = replica.members.membership
     const nowMs = performance.now()
-    const vitalsOf = (id: MemberId): Pick<Vitals, 'room' | 'allowance'> | undefined => {
+    const vitalsOf = (id: MemberId): Pick<MemberVitals, 'room' | 'allowance'> | undefined => {
       if (id === replica.id) return this.#own()
       const heard = this.#heard.get(id)
       // Who has just started has heard nobody yet.

@@ -5,7 +5,7 @@
  * since who asked before has given up or leads no more.
  */
 import { setTimeout as rest } from 'node:timers/promises'
-import type { Missed } from '../../peer/comparison.ts'
+import type { DigestUnavailable } from '../../peer/comparison.ts'
 import { ChecksumSamples } from '../../store/checksums/checksum-samples.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
@@ -36,7 +36,7 @@ export class TreeDigests {
    *
    * @throws the reason of `signal`, or an AbortError when somebody else asks.
    */
-  async at(index: number, waitMsMax: number, signal: AbortSignal): Promise<OwnDigest | Missed> {
+  async at(index: number, waitMsMax: number, signal: AbortSignal): Promise<OwnDigest | DigestUnavailable> {
     this.#current.abort()
     this.#current = new AbortController()
     const given = AbortSignal.any([signal, this.#current.signal])
@@ -56,7 +56,7 @@ export class TreeDigests {
     landmarks: ChecksumSamples,
     waitMsMax: number,
     signal: AbortSignal,
-  ): Promise<Generator<void, string, void> | Missed> {
+  ): Promise<Generator<void, string, void> | DigestUnavailable> {
     return new Promise((resolve, reject) => {
       const finish = (): void => {
         clearTimeout(timer)

@@ -6,7 +6,7 @@
  */
 
 import { compactionMarginOf, floorOf, reserveOf } from '../../disk/spare-space.ts'
-import { ALLOWANCES, type Allowance } from '../../peer/vitals.ts'
+import { WRITE_ALLOWANCES, type WriteAllowance } from '../../peer/vitals.ts'
 import { EntryKind, type Proposal } from '../../raft/types.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'
 import { decodeCommand } from '../../store/commands/command-codec.ts'
@@ -66,7 +66,7 @@ export function boundReclaimCost(bytes: number, diskBytes: number): number {
 }
 
 /** @param before The allowance until now. */
-export function allowanceOf(budget: DiskBudget, before: Allowance): Allowance {
+export function allowanceOf(budget: DiskBudget, before: WriteAllowance): WriteAllowance {
   const fits = (allowance: keyof typeof HEADROOM_PARTS): boolean => {
     const neededBytes = floorOf(budget.diskBytes) * HEADROOM_PARTS[allowance]
     return headroomOf(budget) >= neededBytes * (permits(before, allowance) ? 1 : HYSTERESIS)
@@ -85,8 +85,8 @@ export function fitsLog({ freeBytes, diskBytes }: DiskBudget): boolean {
   return freeBytes >= floorOf(diskBytes) * LAST_PART
 }
 
-export function permits(allowance: Allowance, needed: Allowance): boolean {
-  return ALLOWANCES.indexOf(allowance) <= ALLOWANCES.indexOf(needed)
+export function permits(allowance: WriteAllowance, needed: WriteAllowance): boolean {
+  return WRITE_ALLOWANCES.indexOf(allowance) <= WRITE_ALLOWANCES.indexOf(needed)
 }
 
 /**
@@ -95,7 +95,7 @@ export function permits(allowance: Allowance, needed: Allowance): boolean {
  *
  * @param bytes Its encoded size.
  */
-export function allowanceNeededBy(command: Command, bytes: number): Allowance {
+export function allowanceNeededBy(command: Command, bytes: number): WriteAllowance {
   if (command.kind === 'renew') return 'small'
   if (keyChangesOf(command).every(isDelete)) return 'deletes'
   return bytes <= SMALL_WRITE_BYTES_MAX ? 'small' : 'all'
@@ -133,8 +133,8 @@ function commandIn({ kind, data }: Pick<Proposal, 'kind' | 'data'>): Command | u
  *
  * @param allowances One for each voter. Undefined: it does not answer.
  */
-export function clusterAllowanceOf(allowances: readonly (Allowance | undefined)[]): Allowance {
-  const bestFirst = ALLOWANCES.flatMap((allowance) => allowances.filter((one) => one === allowance))
+export function clusterAllowanceOf(allowances: readonly (WriteAllowance | undefined)[]): WriteAllowance {
+  const bestFirst = WRITE_ALLOWANCES.flatMap((allowance) => allowances.filter((one) => one === allowance))
   return bestFirst[Math.floor(allowances.length / 2)] ?? bestFirst.at(-1) ?? 'all'
 }
 

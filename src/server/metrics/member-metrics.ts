@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { LAST_SNAPSHOT_KEY, lastSnapshotMs } from '../../disk/backup/last-snapshot.ts'
 import { DiskUsage } from '../../disk/usage.ts'
 import type { FreshnessView } from '../../http/ports.ts'
-import { ROOM_STAGES } from '../../peer/vitals.ts'
+import { CAPACITY_STAGES } from '../../peer/vitals.ts'
 import { dnsCache } from '../../platform/dns-cache.ts'
 import type { Metrics } from '../../platform/metrics.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
@@ -116,7 +116,7 @@ function measureDisk(
   metrics.gauge(
     'muster_space_stage',
     'Disk space of this member: 0 enough, 1 low, 2 full, 3 it accepts no more changes.',
-    () => ROOM_STAGES.indexOf(space.stage),
+    () => CAPACITY_STAGES.indexOf(space.stage),
   )
   metrics.gauge(
     'muster_disk_free_bytes',
@@ -137,7 +137,7 @@ function measureMemory(metrics: Metrics, store: StateMachine, memory: MetricSour
   metrics.gauge(
     'muster_memory_stage',
     'Memory of this member: 0 enough, 1 low, 2 full, 3 it accepts no more changes.',
-    () => ROOM_STAGES.indexOf(memory.stage),
+    () => CAPACITY_STAGES.indexOf(memory.stage),
   )
 }
 

@@ -5,7 +5,7 @@
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { cpuUsage, memoryUsage } from 'node:process'
-import { eachFigure, FIGURE_NAMES, type FigureName, type Figures } from '../../peer/report.ts'
+import { METRIC_NAMES, mapMetrics, type ReportMetricName, type ReportMetricSeries } from '../../peer/report.ts'
 import type { RequestCounts } from '../../platform/metrics.ts'
 
 /** Samples stand at whole multiples of it in wall time, so those of all members stand side by side. */
@@ -32,7 +32,7 @@ export interface StatSources {
 export class RecentStats {
   readonly #sources: StatSources
   readonly #wallMs: () => number
-  readonly #ring = eachFigure(() => new Float32Array(SAMPLES).fill(Number.NaN))
+  readonly #ring = mapMetrics(() => new Float32Array(SAMPLES).fill(Number.NaN))
   readonly #loop = monitorEventLoopDelay({ resolution: LOOP_LOOK_MS })
   /** Numbers of the first and the latest sample, counted since 1970. */
   #first = 1
@@ -72,19 +72,19 @@ export class RecentStats {
   }
 
   /** The latest sample. */
-  now(): Record<FigureName, number | null> {
-    return eachFigure((name) => this.#read(name, this.#last))
+  now(): Record<ReportMetricName, number | null> {
+    return mapMetrics((name) => this.#read(name, this.#last))
   }
 
   /** All samples after a time, the oldest first. */
-  since(ms: number): Figures {
+  since(ms: number): ReportMetricSeries {
     const wanted = Math.min(Math.floor(ms / EVERY_MS), this.#last) + 1
     const first = Math.max(wanted, this.#first, this.#last - SAMPLES + 1)
     const count = this.#last - first + 1
     return {
       fromMs: first * EVERY_MS,
       everyMs: EVERY_MS,
-      values: eachFigure((name) => Array.from({ length: count }, (_, at) => this.#read(name, first + at))),
+      values: mapMetrics((name) => Array.from({ length: count }, (_, at) => this.#read(name, first + at))),
     }
   }
 
@@ -97,7 +97,7 @@ export class RecentStats {
     }, restMs).unref()
   }
 
-  #measure(number: number): Record<FigureName, number> {
+  #measure(number: number): Record<ReportMetricName, number> {
     const nowMs = performance.now()
     const seconds = (nowMs - this.#beganMs) / 1000
     const requests = this.#sources.requests()
@@ -129,12 +129,12 @@ export class RecentStats {
     return sample
   }
 
-  #write(number: number, sample: Readonly<Record<FigureName, number>> | undefined): void {
-    for (const name of FIGURE_NAMES) this.#ring[name][number % SAMPLES] = sample?.[name] ?? Number.NaN
+  #write(number: number, sample: Readonly<Record<ReportMetricName, number>> | undefined): void {
+    for (const name of METRIC_NAMES) this.#ring[name][number % SAMPLES] = sample?.[name] ?? Number.NaN
   }
 
   /** Four digits are enough for a chart, and short on the wire. */
-  #read(name: FigureName, number: number): number | null {
+  #read(name: ReportMetricName, number: number): number | null {
     const value = this.#ring[name][number % SAMPLES] ?? Number.NaN
     return Number.isFinite(value) ? Number(value.toPrecision(4)) : null
   }

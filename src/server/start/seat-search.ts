@@ -7,11 +7,11 @@
 
 import { randomBytes } from 'node:crypto'
 import { setTimeout as wait } from 'node:timers/promises'
-import { sendApplicant } from '../../peer/applicant.ts'
-import { lookAt } from '../../peer/listing.ts'
+import { BootstrapListener } from '../../peer/bootstrap-listener.ts'
+import { sendBootstrapStatus } from '../../peer/bootstrap-status.ts'
+import { sendJoinRequest } from '../../peer/join.ts'
+import { probePeer } from '../../peer/listing.ts'
 import type { PeerTls } from '../../peer/options.ts'
-import { askForSeat } from '../../peer/seat.ts'
-import { WaitingPort } from '../../peer/waiting-port.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { BootstrapStatus } from '../../replica/admission/bootstrap-config.ts'
 import type { AddressedJoinRequest } from '../../replica/admission/decide.ts'
@@ -61,7 +61,7 @@ export class SeatSearch implements JoinLoopPorts {
   readonly log: Log
   readonly randomId = randomId
   readonly #parts: SearchParts
-  #port: WaitingPort | undefined
+  #port: BootstrapListener | undefined
   #applicant: BootstrapStatus | undefined
 
   constructor(parts: SearchParts) {
@@ -75,7 +75,7 @@ export class SeatSearch implements JoinLoopPorts {
     let grace: NodeJS.Timeout | undefined
     const answers = await Promise.all(
       urls.map(async (url) => {
-        const answer = await lookAt(url, this.#parts.tls, LOOK_MS_MAX, over)
+        const answer = await probePeer(url, this.#parts.tls, LOOK_MS_MAX, over)
         if (!('silence' in answer)) grace ??= setTimeout(() => enough.abort(), GRACE_MS)
         return answer
       }),
@@ -91,7 +91,7 @@ export class SeatSearch implements JoinLoopPorts {
 
   request({ url, joinRequest }: AddressedJoinRequest): Promise<JoinResponse> {
     const signal = this.#or(AbortSignal.timeout(SEAT_MS_MAX))
-    return askForSeat(url, joinRequest, this.#parts.tls, signal).catch((error: Error) => ({
+    return sendJoinRequest(url, joinRequest, this.#parts.tls, signal).catch((error: Error) => ({
       kind: 'notNow',
       reason: error.message,
     }))
@@ -101,8 +101,8 @@ export class SeatSearch implements JoinLoopPorts {
     if (applicant === undefined) return this.close()
     this.#applicant = applicant
     if (this.#port !== undefined) return
-    const port = new WaitingPort(
-      (_, response) => sendApplicant(response, this.#applicant ?? applicant),
+    const port = new BootstrapListener(
+      (_, response) => sendBootstrapStatus(response, this.#applicant ?? applicant),
       this.#parts.tls,
     )
     this.#port = port

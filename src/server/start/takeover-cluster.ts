@@ -12,15 +12,15 @@ import type { EtcdData } from '../../disk/etcd/read-etcd.ts'
 import { membersOf } from '../../disk/etcd/rows.ts'
 import { readAcceptorState, writeTakeoverFile } from '../../disk/etcd/takeover-file.ts'
 import {
-  askFounding,
-  type Choice,
-  type FoundingRequest,
-  foundingPort,
-  type Pledge,
+  callTakeoverPeer,
+  createTakeoverListener,
   type RunningMember,
-  type Standing,
-} from '../../peer/founding.ts'
-import type { ListedMember, PeerTls } from '../../peer/options.ts'
+  type TakeoverAcceptorState,
+  type TakeoverChoice,
+  type TakeoverRequest,
+  type TakeoverStatus,
+} from '../../peer/etcd-takeover.ts'
+import type { PeerListedMember, PeerTls } from '../../peer/options.ts'
 import type { Log } from '../../platform/logger.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import { isMajority, promiseOrAccept } from '../../replica/admission/paxos.ts'
@@ -57,8 +57,8 @@ export interface FoundingParts extends Pick<SearchParts, 'onWait'> {
  */
 export async function placeOf(parts: FoundingParts): Promise<ClusterListing | undefined> {
   const { config, tls, log } = parts
-  const founding = new Founding(parts, (await readAcceptorState(config.dataDir)) as Pledge | undefined)
-  const server = foundingPort(founding, tls)
+  const founding = new Founding(parts, (await readAcceptorState(config.dataDir)) as TakeoverAcceptorState | undefined)
+  const server = createTakeoverListener(founding, tls)
   try {
     const listen = (urls: readonly URL[]): Promise<void> => server.listen(...urls)
     await listenAll(config.listenPeerUrls, listen, log)
@@ -89,25 +89,25 @@ export async function placeOf(parts: FoundingParts): Promise<ClusterListing | un
 type Round = 'founder' | { readonly listing: ClusterListing } | { readonly waitsFor: readonly string[] }
 
 class Founding {
-  readonly members: readonly ListedMember[]
+  readonly members: readonly PeerListedMember[]
   readonly #parts: FoundingParts
-  #pledge: Pledge
+  #pledge: TakeoverAcceptorState
   /** One promise is written after the other. */
   #writing: Promise<unknown> = Promise.resolve()
 
-  constructor(parts: FoundingParts, pledge: Pledge = {}) {
+  constructor(parts: FoundingParts, pledge: TakeoverAcceptorState = {}) {
     this.#parts = parts
     this.#pledge = pledge
     this.members = membersOf(parts.data).map((member) => ({ ...member, id: memberId(member.id) }))
   }
 
-  readonly standing = (): Standing => {
+  readonly standing = (): TakeoverStatus => {
     const { clusterId, memberId: id, voters, term, index, commitIndex } = this.#parts.data
     const rest = { clusterId, term, index, commitIndex, pledge: this.#pledge }
     return { memberId: memberId(id), voters: voters.map(memberId), ...rest }
   }
 
-  hear(request: FoundingRequest): Promise<Standing> {
+  hear(request: TakeoverRequest): Promise<TakeoverStatus> {
     const heard = this.#writing.then(async () => {
       const pledge = promiseOrAccept(this.#pledge, request.ballot, request.choice)
       if (pledge !== this.#pledge) await writeTakeoverFile(this.#parts.config.dataDir, this.#parts.data, pledge)
@@ -127,11 +127,11 @@ class Founding {
   async round(): Promise<Round> {
     const own = this.standing()
     const waitsFor: string[] = []
-    const waiting: Standing[] = [own]
+    const waiting: TakeoverStatus[] = [own]
     const others = this.members.filter(({ id }) => id !== own.memberId)
     const answers = await Promise.all(others.map((member) => this.#ask(member, undefined)))
     for (const [at, answer] of answers.entries()) {
-      const name = this.#nameOf((others[at] as ListedMember).id)
+      const name = this.#nameOf((others[at] as PeerListedMember).id)
       if (answer instanceof Error) waitsFor.push(`${name} (${answer.message})`)
       else if ('listing' in answer) {
         const misfit = this.#misfit(answer)
@@ -157,7 +157,7 @@ class Founding {
     return this.members.find((member) => member.id === id)?.name || id
   }
 
-  async #agree(own: Standing, waiting: readonly Standing[]): Promise<Choice | undefined> {
+  async #agree(own: TakeoverStatus, waiting: readonly TakeoverStatus[]): Promise<TakeoverChoice | undefined> {
     try {
       return await agree(own, waiting, async (id, request) => {
         if (id === own.memberId) return this.hear(request)
@@ -172,11 +172,14 @@ class Founding {
     }
   }
 
-  async #ask(member: ListedMember, request: FoundingRequest | undefined): Promise<Standing | RunningMember | Error> {
+  async #ask(
+    member: PeerListedMember,
+    request: TakeoverRequest | undefined,
+  ): Promise<TakeoverStatus | RunningMember | Error> {
     let reason = new Error('it has no peer URLs')
     for (const url of member.peerURLs) {
       try {
-        return await askFounding(url, request, this.#parts.tls, ANSWER_MS_MAX)
+        return await callTakeoverPeer(url, request, this.#parts.tls, ANSWER_MS_MAX)
       } catch (error) {
         reason = error instanceof Error ? error : new Error(String(error))
       }

@@ -7,12 +7,12 @@
  * keeping promises, and reaching the others (`takeover-cluster.ts`).
  */
 
-import type { Choice, FoundingRequest, Standing } from '../../peer/founding.ts'
+import type { TakeoverChoice, TakeoverRequest, TakeoverStatus } from '../../peer/etcd-takeover.ts'
 import type { MemberId } from '../../raft/types.ts'
 import { hasPromised, isChosen, isMajority, nextBallot, valueToPropose } from '../../replica/admission/paxos.ts'
 
 /** Carries a request to a member, this one too. Undefined: there was no answer. */
-export type Ask = (id: MemberId, request: FoundingRequest) => Promise<Standing | undefined>
+export type Ask = (id: MemberId, request: TakeoverRequest) => Promise<TakeoverStatus | undefined>
 
 /**
  * One attempt. Undefined: it came to nothing, and may be made again.
@@ -20,11 +20,15 @@ export type Ask = (id: MemberId, request: FoundingRequest) => Promise<Standing |
  * @param seen Where others stood a moment ago.
  * @throws RangeError when a choice from earlier does not have all that is known to be acknowledged.
  */
-export async function agree(own: Standing, seen: readonly Standing[], ask: Ask): Promise<Choice | undefined> {
+export async function agree(
+  own: TakeoverStatus,
+  seen: readonly TakeoverStatus[],
+  ask: Ask,
+): Promise<TakeoverChoice | undefined> {
   const ballot = nextBallot([own, ...seen], own.memberId)
-  const askAll = async (ids: readonly MemberId[], request: FoundingRequest): Promise<readonly Standing[]> => {
+  const askAll = async (ids: readonly MemberId[], request: TakeoverRequest): Promise<readonly TakeoverStatus[]> => {
     const answers = await Promise.all(ids.map((id) => ask(id, request)))
-    return answers.filter((answer) => answer !== undefined && isLike(own, answer)) as readonly Standing[]
+    return answers.filter((answer) => answer !== undefined && isLike(own, answer)) as readonly TakeoverStatus[]
   }
   // Its own promise comes first, so that a next life takes another number.
   if (!(await askAll([own.memberId], { ballot })).some((answer) => hasPromised(answer, ballot))) return undefined
@@ -41,7 +45,7 @@ export async function agree(own: Standing, seen: readonly Standing[], ask: Ask):
 }
 
 /** The one whose log ends last; of equal ones always the same. */
-export function farthest(standings: readonly Standing[]): Standing {
+export function farthest(standings: readonly TakeoverStatus[]): TakeoverStatus {
   return standings.reduce((best, each) => {
     const order = each.term - best.term || each.index - best.index || (each.memberId > best.memberId ? 1 : -1)
     return order > 0 ? each : best
@@ -52,6 +56,6 @@ export function farthest(standings: readonly Standing[]): Standing {
  * Whether both count majorities of the same members. etcd changes one at a time, so majorities before and after a change have a member in
  * common, which knows of it or not.
  */
-export function isLike(own: Standing, other: Standing): boolean {
+export function isLike(own: TakeoverStatus, other: TakeoverStatus): boolean {
   return own.clusterId === other.clusterId && [...own.voters].sort().join() === [...other.voters].sort().join()
 }

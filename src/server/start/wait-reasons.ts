@@ -5,7 +5,7 @@
  * the details of certificates stay in the log.
  */
 import type { PeerErrorCode } from '../../peer/errors.ts'
-import type { RemoteStatus } from '../../peer/remote.ts'
+import type { RemoteStatus } from '../../peer/remote-peer.ts'
 import type { PeerProbeResult } from '../../replica/admission/types.ts'
 
 export const WAITS_FOR_DISCOVERY = 'waiting for the discovery service to list all members'

@@ -4,8 +4,8 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
-import { greetingHeaders, STREAM_PATH, STREAM_PROTOCOL } from '../../../src/peer/handshake.ts'
-import { ROSTER_HEADER } from '../../../src/peer/schemas.ts'
+import { handshakeRequestHeaders, STREAM_PATH, STREAM_PROTOCOL } from '../../../src/peer/handshake.ts'
+import { BINDINGS_HEADER } from '../../../src/peer/schemas.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
 import { bootstrap } from '../../../src/replica/start/bootstrap.ts'
@@ -161,14 +161,16 @@ describe('strangers', () => {
       heartbeatMs: 100,
       electionMs: 1_000,
       levels: { inUse: 3, agreed: 4 },
-      roster: JSON.parse(String(listing.headers.get(ROSTER_HEADER))),
+      roster: JSON.parse(String(listing.headers.get(BINDINGS_HEADER))),
     }
     const greeting = [
       `GET ${STREAM_PATH} HTTP/1.1`,
       'Host: x',
       'Connection: Upgrade',
       `Upgrade: ${STREAM_PROTOCOL}`,
-      ...Object.entries(greetingHeaders(identity, idOf(target.name))).map(([name, value]) => `${name}: ${value}`),
+      ...Object.entries(handshakeRequestHeaders(identity, idOf(target.name))).map(
+        ([name, value]) => `${name}: ${value}`,
+      ),
     ]
     const head = `${greeting.join('\r\n')}\r\n\r\n`
     const small = Buffer.concat([Buffer.from([0, 0, 4, 0]), randomBytes(1024)])

@@ -1,6 +1,6 @@
 /** One member asks all others how they are: one round at a time, and something is told of each whatever happens. */
 import { expect, onTestFinished, test } from 'vitest'
-import type { MemberReport } from '../../../src/peer/report.ts'
+import type { PeerReport } from '../../../src/peer/report.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
 import { ClusterView } from '../../../src/server/cluster/cluster-view.ts'
 import { TestMember } from '../../support/peer-members.ts'
@@ -9,11 +9,11 @@ import { REPORT, reportingMember, serverThat } from '../../support/reporting-mem
 interface Told {
   readonly leader: string | null
   readonly leaderSinceMs: number | null
-  readonly members: readonly (Partial<MemberReport> & Record<string, unknown>)[]
+  readonly members: readonly (Partial<PeerReport> & Record<string, unknown>)[]
 }
 
 const [a, b, c] = ['a', 'b', 'c'].map((id) => memberId(id)) as [MemberId, MemberId, MemberId]
-const OWN: MemberReport = { ...REPORT, role: 'follower', leaderSinceMs: 6, followers: [], alarms: [] }
+const OWN: PeerReport = { ...REPORT, role: 'follower', leaderSinceMs: 6, followers: [], alarms: [] }
 
 /** The view of `a`, a follower of `b`. */
 function viewOf(

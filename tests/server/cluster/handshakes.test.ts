@@ -1,6 +1,6 @@
 /** What a member learns from the handshake of another. */
 import { expect, test } from 'vitest'
-import { checkGreeting, greetingHeaders } from '../../../src/peer/handshake.ts'
+import { checkHandshakeRequest, handshakeRequestHeaders } from '../../../src/peer/handshake.ts'
 import { Handshakes } from '../../../src/server/cluster/handshakes.ts'
 import { buildConfig } from '../../../src/server/config/build.ts'
 import { makeReplica } from '../../replica/builders.ts'
@@ -14,11 +14,15 @@ test('a member that was away while another moved looks for it at its new address
     () => replica,
   )
   // The other's list has the update already, so it does not say that it has moved.
-  const headers = greetingHeaders(
+  const headers = handshakeRequestHeaders(
     { ...identity, memberId: other, peerUrls: ['http://new:2380'], movedTo: [] },
     replica.id,
   )
-  const verdict = checkGreeting(headers, identity, { isMember: () => true, isRemoved: () => false, greeted })
+  const verdict = checkHandshakeRequest(headers, identity, {
+    isMember: () => true,
+    isRemoved: () => false,
+    onHandshake: greeted,
+  })
   expect(verdict).toMatchObject({ from: other })
   expect(replica.members.remotes().get(other)).toEqual([...listed, 'http://new:2380'])
 })

@@ -1,6 +1,6 @@
 /** The leader compares the data of members: differences are told where they matter, and nothing else is taken for one. */
 import { expect, test } from 'vitest'
-import type { ComparisonPort, TreeDigest } from '../../../src/peer/comparison.ts'
+import type { ComparisonPort, DigestAtIndex } from '../../../src/peer/comparison.ts'
 import { applyAll, type ComparedTree, comparedTrees } from '../../support/compared-trees.ts'
 import { eventually } from '../../support/eventually.ts'
 import { command, ttl } from '../../support/store-rig.ts'
@@ -96,7 +96,7 @@ test('when a member has passed the index, all are asked for a later one', async 
       asked.push(index)
       return asked.length <= 2 ? 'passed' : (late as ComparedTree).comparisons.digestAt(index, signal)
     },
-    judged: (verdict) => (late as ComparedTree).comparisons.judged(verdict),
+    onComparisonResult: (verdict) => (late as ComparedTree).comparisons.onComparisonResult(verdict),
   }
   const trees = await comparedTrees({ a: {}, b: {}, c: { port } })
   const [leader, , late] = trees as [ComparedTree, ComparedTree, ComparedTree]
@@ -105,19 +105,25 @@ test('when a member has passed the index, all are asked for a later one', async 
   expect(asked.length).toBeGreaterThanOrEqual(3)
 })
 
-const digest: TreeDigest = { index: 1, digest: '0'.repeat(64), spacing: 1, sums: [] }
+const digest: DigestAtIndex = { index: 1, digest: '0'.repeat(64), spacing: 1, sums: [] }
 const judged = (): void => {}
 
 test.each<[string, ComparisonPort]>([
-  ['answers for another index', { digestAt: async () => digest, judged }],
-  ['answers nonsense', { digestAt: async (index) => ({ ...digest, index, digest: 'equal' }), judged }],
+  ['answers for another index', { digestAt: async () => digest, onComparisonResult: judged }],
+  [
+    'answers nonsense',
+    { digestAt: async (index) => ({ ...digest, index, digest: 'equal' }), onComparisonResult: judged },
+  ],
   [
     'answers too much',
-    { digestAt: async (index) => ({ ...digest, index, sums: new Array(10_000).fill(1e9) }), judged },
+    {
+      digestAt: async (index) => ({ ...digest, index, sums: new Array(10_000).fill(1e9) }),
+      onComparisonResult: judged,
+    },
   ],
-  ['fails', { digestAt: () => Promise.reject(new Error('no')), judged }],
-  ['does not answer', { digestAt: () => new Promise(() => {}), judged }],
-  ['is behind', { digestAt: async () => 'behind', judged }],
+  ['fails', { digestAt: () => Promise.reject(new Error('no')), onComparisonResult: judged }],
+  ['does not answer', { digestAt: () => new Promise(() => {}), onComparisonResult: judged }],
+  ['is behind', { digestAt: async () => 'behind', onComparisonResult: judged }],
 ])('a member that %s is passed over', async (_what, port) => {
   const trees = await comparedTrees({ a: {}, b: {}, c: { port } })
   const [leader] = trees as [ComparedTree]

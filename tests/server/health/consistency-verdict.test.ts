@@ -1,11 +1,11 @@
 /** Who is right, who is in doubt, and which verdict counts. */
 import { expect, test } from 'vitest'
-import type { Verdict } from '../../../src/peer/comparison.ts'
+import type { ComparisonResult } from '../../../src/peer/comparison.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import { doubted, judge, sentenceOf, succeeding } from '../../../src/server/health/consistency-verdict.ts'
 
 /** Each letter is a member; equal digits are equal data: `a1 b1 c2`. */
-function verdictOf(text: string, index = 7): Verdict {
+function verdictOf(text: string, index = 7): ComparisonResult {
   return judge(index, new Map(text.split(' ').map((each) => [memberId(each[0] as string), each.slice(1)])))
 }
 

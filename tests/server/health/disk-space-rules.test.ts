@@ -1,6 +1,6 @@
 /** When there is little room for the data, and what follows: the numbers, without a disk. */
 import { expect, test } from 'vitest'
-import type { RoomStage } from '../../../src/peer/vitals.ts'
+import type { CapacityStage } from '../../../src/peer/vitals.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import {
   boundOf,
@@ -15,8 +15,8 @@ const MIB = 1024 * 1024
 const LARGE = 100_000 * MIB
 
 /** The stages of a disk that is filled up and emptied again, by the MiB that are free. */
-function stagesAt(diskMib: number, freeMib: readonly number[]): readonly RoomStage[] {
-  let before: RoomStage = 'ample'
+function stagesAt(diskMib: number, freeMib: readonly number[]): readonly CapacityStage[] {
+  let before: CapacityStage = 'ample'
   return freeMib.map((free) => {
     const measured = { freeBytes: free * MIB, diskBytes: diskMib * MIB, fileBytes: 0, storeBytes: 0 }
     before = judgeSpace(measured, 0, before).stage

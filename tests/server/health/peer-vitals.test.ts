@@ -1,6 +1,6 @@
 /** Which writes and which of the other members' messages a member takes. */
 import { expect, test, vi } from 'vitest'
-import type { Allowance } from '../../../src/peer/vitals.ts'
+import type { WriteAllowance } from '../../../src/peer/vitals.ts'
 import { EntryKind } from '../../../src/raft/types.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { PeerVitals } from '../../../src/server/health/peer-vitals.ts'
@@ -20,7 +20,7 @@ const HEARTBEAT = { kind: 'append', entries: [] }
 const VOTE = { kind: 'vote' }
 
 /** Member `a` of three. @param others Undefined: a member that has room, or runs release 1.3.0. */
-function memberWith(allowance: Allowance, others: readonly (Allowance | undefined)[] = []) {
+function memberWith(allowance: WriteAllowance, others: readonly (WriteAllowance | undefined)[] = []) {
   const claim = (_bytes: number, mustFitCheckpoint: boolean) =>
     mustFitCheckpoint ? allowance !== 'deletes' : space.fitsLog
   const space = { stage: 'full', isShort: true, allowance, fitsLog: true, lacksRoomForCopy: false, claim }

@@ -1,6 +1,6 @@
 /** Which writes a member can afford with its free disk space: the numbers, without a disk. */
 import { expect, test } from 'vitest'
-import type { Allowance } from '../../../src/peer/vitals.ts'
+import type { WriteAllowance } from '../../../src/peer/vitals.ts'
 import {
   allowanceNeededBy,
   allowanceOf,
@@ -19,7 +19,7 @@ function budgetOf(diskMib: number, freeMib: number, costMib: number) {
 
 /** The allowances of a disk that is filled up and emptied again. */
 function allowancesAt(diskMib: number, costMib: number, freeMib: readonly number[]): string {
-  let before: Allowance = 'all'
+  let before: WriteAllowance = 'all'
   const allowances = freeMib.map((free) => {
     before = allowanceOf(budgetOf(diskMib, free, costMib), before)
     return before

@@ -3,7 +3,7 @@ import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
-import { lookAt } from '../../../src/peer/listing.ts'
+import { probePeer } from '../../../src/peer/listing.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import { enroll, savedJoinProgress } from '../../../src/replica/admission/enroll.ts'
 import { SeatSearch, startFlags } from '../../../src/server/start/seat-search.ts'
@@ -80,7 +80,7 @@ test('a founder that waits shows the disk that it has kept, until its signal end
   const { found, disk, over } = await seeker(peer, `http://127.0.0.1:${await freePort()}`)
   const waiting = found()
   const shown = await eventually('its answer', async () => {
-    const answer = await lookAt(`http://127.0.0.1:${peer}`, undefined, 5000)
+    const answer = await probePeer(`http://127.0.0.1:${peer}`, undefined, 5000)
     return 'applicant' in answer && answer.applicant
   })
   expect(savedJoinProgress(disk)).toEqual({ disk: shown.disk })

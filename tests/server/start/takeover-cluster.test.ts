@@ -4,8 +4,8 @@ import { expect, test, vi } from 'vitest'
 import { readEtcd } from '../../../src/disk/etcd/read-etcd.ts'
 import * as takeoverFile from '../../../src/disk/etcd/takeover-file.ts'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
-import { askFounding } from '../../../src/peer/founding.ts'
-import { WaitingPort } from '../../../src/peer/waiting-port.ts'
+import { BootstrapListener } from '../../../src/peer/bootstrap-listener.ts'
+import { callTakeoverPeer } from '../../../src/peer/etcd-takeover.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import { placeOf } from '../../../src/server/start/takeover-cluster.ts'
 import { add, dataDirOf, SELF, version } from '../../disk/etcd/written-log.ts'
@@ -22,13 +22,13 @@ test('a promise that is being written when the port closes is waited for: the ca
   const config = serverConfig({}, dataDir, { peer, client: 1 })
   const disk = Promise.withResolvers<void>()
   const writeNote = vi.spyOn(takeoverFile, 'writeNote').mockReturnValueOnce(disk.promise)
-  const close = vi.spyOn(WaitingPort.prototype, 'close')
+  const close = vi.spyOn(BootstrapListener.prototype, 'close')
   const ended = vi.fn()
   const waiting = placeOf({ data, config, tls: undefined, log, signal: over.signal }).catch(ended)
 
   const ballot = { round: 1, by: memberId('b2') }
   const ask = (request?: { ballot: typeof ballot }) =>
-    askFounding(`http://127.0.0.1:${peer}`, request, undefined, 15_000).catch(() => undefined)
+    callTakeoverPeer(`http://127.0.0.1:${peer}`, request, undefined, 15_000).catch(() => undefined)
   await eventually('it listens', async () => (await ask()) !== undefined)
   const asking = ask({ ballot })
   await eventually('it writes its promise', () => writeNote.mock.calls.length === 1)

@@ -1,7 +1,12 @@
 /** Members of an etcd cluster agree on one founder, whatever is lost, late or killed. */
 
 import { expect, test } from 'vitest'
-import type { Choice, FoundingRequest, Pledge, Standing } from '../../../src/peer/founding.ts'
+import type {
+  TakeoverAcceptorState,
+  TakeoverChoice,
+  TakeoverRequest,
+  TakeoverStatus,
+} from '../../../src/peer/etcd-takeover.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
 import { promiseOrAccept } from '../../../src/replica/admission/paxos.ts'
 import { agree, farthest } from '../../../src/server/start/takeover-paxos.ts'
@@ -10,13 +15,13 @@ const ATTEMPTS = 40
 
 /** Members that hold what they promised, and a network that drops and delays. */
 class Cluster {
-  readonly standings: Map<MemberId, Standing>
+  readonly standings: Map<MemberId, TakeoverStatus>
   readonly #random: () => number
 
   constructor(ends: readonly (readonly [term: number, index: number])[], random: () => number) {
     this.#random = random
     const voters = ends.map((_, at) => memberId((at + 1).toString(16)))
-    const standing = ([term, index]: readonly [number, number], at: number): [MemberId, Standing] => {
+    const standing = ([term, index]: readonly [number, number], at: number): [MemberId, TakeoverStatus] => {
       const id = voters[at] as MemberId
       return [id, { clusterId: 'c', memberId: id, voters, term, index, commitIndex: 0, pledge: {} }]
     }
@@ -24,8 +29,8 @@ class Cluster {
   }
 
   /** An attempt of `id`, as far as it gets: when it is killed in between, only promises are left of it. */
-  async attempt(id: MemberId, lossRate: number): Promise<Choice | undefined> {
-    const own = this.standings.get(id) as Standing
+  async attempt(id: MemberId, lossRate: number): Promise<TakeoverChoice | undefined> {
+    const own = this.standings.get(id) as TakeoverStatus
     const seen = [...this.standings.values()].filter(() => this.#random() > lossRate)
     const asksLeft = this.#random() < 0.3 ? this.#random() * 10 : Number.POSITIVE_INFINITY
     let asked = 0
@@ -39,9 +44,9 @@ class Cluster {
     })
   }
 
-  #tell(to: MemberId, request: FoundingRequest): Standing {
-    const standing = this.standings.get(to) as Standing
-    const pledge: Pledge = promiseOrAccept(standing.pledge, request.ballot, request.choice)
+  #tell(to: MemberId, request: TakeoverRequest): TakeoverStatus {
+    const standing = this.standings.get(to) as TakeoverStatus
+    const pledge: TakeoverAcceptorState = promiseOrAccept(standing.pledge, request.ballot, request.choice)
     this.standings.set(to, { ...standing, pledge })
     return { ...standing, pledge }
   }
@@ -70,7 +75,7 @@ test('there is one founder, and it has what a majority has', async () => {
     const ends = Array.from({ length: size }, () => [1 + Math.floor(random() * 3), Math.floor(random() * 4)] as const)
     const cluster = new Cluster(ends, random)
     const ids = [...cluster.standings.keys()]
-    const choices: (Choice | undefined)[] = []
+    const choices: (TakeoverChoice | undefined)[] = []
     // Some at once, then some more.
     for (let at = 0; at < ATTEMPTS; at += size) {
       choices.push(...(await Promise.all(ids.map((id) => (random() < 0.6 ? cluster.attempt(id, 0.2) : undefined)))))
@@ -80,7 +85,7 @@ test('there is one founder, and it has what a majority has', async () => {
     const [founder] = founders
     if (founder === undefined) continue
     agreed += 1
-    const chosen = cluster.standings.get(founder) as Standing
+    const chosen = cluster.standings.get(founder) as TakeoverStatus
     const notAhead = [...cluster.standings.values()].filter(
       ({ term, index }) => term < chosen.term || (term === chosen.term && index <= chosen.index),
     )
@@ -104,7 +109,7 @@ test('a choice of earlier that lacks what etcd acknowledged since is refused', a
     index: 5,
   })
   // As if the etcds had gone on, and what this member had promised had been deleted.
-  const later = cluster.standings.get(two) as Standing
+  const later = cluster.standings.get(two) as TakeoverStatus
   cluster.standings.set(two, { ...later, index: 9, commitIndex: 8, pledge: {} })
   await expect(cluster.attempt(two, 0)).rejects.toThrow(/lacks what was acknowledged since/)
 })

@@ -4,7 +4,11 @@
  * Owns: its streams, which go to URLs and stand only after a handshake, and what a member does by itself: catch up, publish, leave.
  */
 import type { Storage } from '../../../src/disk/storage.ts'
-import { checkGreeting, greetingHeaders, type Membership } from '../../../src/peer/handshake.ts'
+import {
+  checkHandshakeRequest,
+  type HandshakeMembership,
+  handshakeRequestHeaders,
+} from '../../../src/peer/handshake.ts'
 import type { InstallSnapshot, Message } from '../../../src/raft/message.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
 import type { StartFlags } from '../../../src/replica/admission/enroll.ts'
@@ -164,13 +168,14 @@ export class Running {
   #greet(other: Running, id: MemberId): boolean {
     const { store, members } = other.replica
     const { identity, objectionTo, greeted } = other.#greetings
-    const membership: Membership = {
-      ...{ objectionTo, greeted },
+    const membership: HandshakeMembership = {
+      ...{ checkBindings: objectionTo, onHandshake: greeted },
       isMember: (one) => members.receivesLog(one),
       isRemoved: (one) => store.members.isRemoved(one) && !members.receivesLog(one),
     }
-    const greeting = checkGreeting(greetingHeaders(this.#greetings.identity, id), identity, membership)
-    if ('from' in greeting && greeting.guestUrls !== undefined) other.#guests.set(greeting.from, greeting.guestUrls)
+    const greeting = checkHandshakeRequest(handshakeRequestHeaders(this.#greetings.identity, id), identity, membership)
+    if ('from' in greeting && greeting.unknownPeerUrls !== undefined)
+      other.#guests.set(greeting.from, greeting.unknownPeerUrls)
     if ('code' in greeting && greeting.code === 'MUSTER_PEER_REMOVED' && !this.#parts.process.isOver) {
       this.#parts.machine.exit('it was turned away')
     }

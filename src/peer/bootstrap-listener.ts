@@ -1,7 +1,6 @@
 /**
- * The peer port of a member that has no cluster yet, and waits for the others.
- *
- * Owns: the listeners and their limits. Leaves to others: the answers (`applicant.ts`, `founding.ts`).
+ * Listens on the peer port while a member has no cluster yet and waits for the others. The request handlers are in `bootstrap-status.ts`
+ * and `etcd-takeover.ts`.
  */
 
 import assert from 'node:assert'
@@ -10,18 +9,18 @@ import { createServer, type RequestListener, type Server } from 'node:http'
 import type { PeerTls } from './options.ts'
 import { listenersFor } from './shared-port.ts'
 
-/** A request has no body, so it is over soon. Milliseconds. */
+/** Requests have no body, so a short timeout is enough. */
 const REQUEST_MS_MAX = 5_000
-/** Further ones are closed at once. */
+/** Further connections are closed immediately. */
 const CONNECTIONS_MAX = 256
 
-export class WaitingPort {
-  readonly #answer: RequestListener
+export class BootstrapListener {
+  readonly #handler: RequestListener
   readonly #tls: PeerTls | undefined
   readonly #servers: Server[] = []
 
-  constructor(answer: RequestListener, tls: PeerTls | undefined) {
-    this.#answer = answer
+  constructor(handler: RequestListener, tls: PeerTls | undefined) {
+    this.#handler = handler
     this.#tls = tls
   }
 
@@ -34,13 +33,13 @@ export class WaitingPort {
     const isSecure = protocol === 'https:'
     assert(!isSecure || this.#tls !== undefined, 'https URLs are listened at only where TLS is configured')
     const server = isSecure
-      ? (this.#tls as PeerTls).createServer(options, this.#answer, alsoPlain)
-      : createServer(options, this.#answer)
+      ? (this.#tls as PeerTls).createServer(options, this.#handler, alsoPlain)
+      : createServer(options, this.#handler)
     server.maxConnections = CONNECTIONS_MAX
     const listening = once(server, 'listening')
     server.listen({ host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || (isSecure ? 443 : 80)) })
     await listening
-    // A connection that cannot be accepted is the loss of whoever dialled.
+    // An accept error affects only the client that was connecting, so it is ignored.
     server.on('error', () => {})
     this.#servers.push(server)
   }

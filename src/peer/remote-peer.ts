@@ -1,37 +1,34 @@
 /**
- * One other member, as our transport sees it: its stream, its queue, and how to get the stream back.
+ * The outgoing connection to one other member: its stream, its bounded send queue, and redialling with backoff.
  *
- * Owns: when to dial which URL, back-off, the bound of the queue, what is reported of it. Leaves to others: one attempt
- * (`dial.ts`), one connection (`stream.ts`).
- *
- * A *round* tries each URL once, beginning with the one that answered last. Rounds follow each other with back-off; only
- * the round after the end of a settled stream starts at once.
+ * A *round* tries each URL once, beginning with the one that worked last. Rounds are separated by a backoff. Only the round after the end
+ * of a stream that was open for `stableStreamMs` starts immediately.
  */
 import { exponentialDelayMs } from '../platform/backoff.ts'
 import type { Message, Propose } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Frame, FrameEncoder } from './codec.ts'
 import type { PeerCounters, TrafficCounters } from './counters.ts'
-import { type DialAnswer, dial } from './dial.ts'
+import { type DialResult, dial } from './dial.ts'
 import { PeerError, type PeerErrorCode } from './errors.ts'
 import type { PeerTransportOptions } from './options.ts'
 import { Stream } from './stream.ts'
 import type { ThrottledLog } from './throttled-log.ts'
 
-/** A remote as statistics and operators see it. */
+/** The connection status of a peer, for statistics and operators. */
 export interface RemoteStatus {
   readonly id: MemberId
   readonly urls: readonly string[]
-  /** Monotonic milliseconds since when our stream to it stands; undefined while there is none. */
+  /** The monotonic time at which our stream to the peer opened; undefined while there is none. */
   readonly connectedSinceMs: number | undefined
-  /** Bytes that wait for its socket. */
+  /** Bytes queued on the socket. */
   readonly queuedBytes: number
-  /** Why the last stream ended or the last attempt failed; undefined while all is well. */
+  /** Why the last stream ended or the last attempt failed; undefined while connected. */
   readonly lastFailure: { readonly code: PeerErrorCode; readonly message: string } | undefined
   readonly traffic: Readonly<TrafficCounters>
 }
 
-export class Remote {
+export class RemotePeer {
   readonly id: MemberId
   readonly #options: PeerTransportOptions
   readonly #log: ThrottledLog
@@ -43,23 +40,23 @@ export class Remote {
   #stream: Stream | undefined
   #connectedSinceMs = 0
   #agreedLevel = 0
-  /** Where in `#urls` the present or next attempt goes. */
-  #urlAt = 0
+  /** The position in `#urls` of the current or next attempt. */
+  #urlIndex = 0
   /** Attempts left in this round. */
   #triesLeft = 0
-  /** Whether every attempt of this round was refused by the machine. */
+  /** Whether every attempt of this round failed with ECONNREFUSED. */
   #isRoundRefused = false
-  /** Rounds that failed since a stream last settled. */
+  /** Rounds that have failed since the last stable stream. */
   #failedRounds = 0
-  /** What the back-off is for: failed attempts, or else a stream that broke too soon. */
+  /** The reason for the backoff: true after failed attempts, false after a stream that broke too soon. */
   #couldNotDial = false
-  /** A stream stood since `gone` was last reported: its end may mean that the process ended. */
+  /** A stream was open since `gone` was last reported, so its end may mean that the peer's process has exited. */
   #mayBeGone = false
-  #giveUp: (() => void) | undefined
+  #cancelDial: (() => void) | undefined
   #timer: NodeJS.Timeout | undefined
   #isClosing = false
   #onClosed: (() => void) | undefined
-  #reportsUnreachable = false
+  #isReportScheduled = false
   /** Proposals that were dropped, and not reported yet. */
   #unsent: Propose[] = []
   #lastFailure: { readonly code: PeerErrorCode; readonly message: string } | undefined
@@ -81,22 +78,22 @@ export class Remote {
     this.#startRound()
   }
 
-  /** The URL that answered last, or the one that is tried. */
+  /** The URL that worked last, or the one that is being tried. */
   get url(): string {
-    return this.#urls[this.#urlAt] as string
+    return this.#urls[this.#urlIndex] as string
   }
 
-  /** The highest level of the cluster that it agreed to in its last handshake. 0: it has not been reached since this process started. */
+  /** The highest feature level that the peer agreed to in its last handshake. 0 if it has not been reached since this process started. */
   get agreedLevel(): number {
     return this.#agreedLevel
   }
 
-  /** Adds a message to the frame that `flush` sends. True when it is the first. */
+  /** Adds a message to the batch that `flush` sends. Returns true if it is the first. */
   add(message: Message): boolean {
     return this.#batch.push(message) === 1
   }
 
-  /** Sends what was added, as one frame where it fits; or drops it, and reports that soon. */
+  /** Sends the batch, as one frame if it fits. If it cannot be sent, drops it and reports that asynchronously. */
   flush(encoder: FrameEncoder): void {
     const messages = this.#batch
     this.#batch = []
@@ -107,19 +104,19 @@ export class Remote {
     this.#sendOrSplit(messages, encoder)
   }
 
-  /** New URLs; the stream that stands is kept. */
+  /** Replaces the URLs. An open stream is kept. */
   setUrls(urls: readonly string[]): void {
     if (urls.length === this.#urls.length && urls.every((url, i) => url === this.#urls[i])) return
-    // Snapshots go where the stream stands.
-    this.#urlAt = this.#stream === undefined ? 0 : Math.max(0, urls.indexOf(this.url))
+    // Snapshots are sent to the URL of the open stream.
+    this.#urlIndex = this.#stream === undefined ? 0 : Math.max(0, urls.indexOf(this.url))
     this.#urls = urls
     this.#couldNotDial = true
     this.dialNow()
   }
 
   /**
-   * It was heard from elsewhere (it dialled us): do not wait out the back-off of failed attempts. The back-off of streams
-   * that broke soon after they opened stands, or two members that cannot agree would redial each other without a pause.
+   * Skips the backoff after failed attempts, for example because the peer has dialled us. The backoff after a stream that broke too soon
+   * still applies. Otherwise two incompatible members would redial each other without pause.
    */
   dialNow(): void {
     if (this.#timer === undefined || !this.#couldNotDial) return
@@ -140,13 +137,13 @@ export class Remote {
     }
   }
 
-  /** Sends what is queued, if it leaves soon, and ends. Nothing is reported any more. Calls `done` once it is over. */
+  /** Flushes queued data for a short time, then closes and calls `done`. No more events are reported. */
   close(done: () => void): void {
     this.#isClosing = true
     clearTimeout(this.#timer)
     this.#timer = undefined
-    this.#giveUp?.()
-    this.#giveUp = undefined
+    this.#cancelDial?.()
+    this.#cancelDial = undefined
     if (this.#stream === undefined) {
       done()
       return
@@ -169,15 +166,15 @@ export class Remote {
         { remote: this.id, kind: messages[0]?.kind, bytes: frame.bytes, bytesMax: frameBytesMax },
         'cannot send a message to another member: it is longer than a frame may be',
       )
-      // It would be too long again: nobody is told to send it once more.
-      this.#count(1)
+      // A retry would be too long as well, so the message is not reported as unsent.
+      this.#countDropped(1)
     }
   }
 
   #send(frame: Frame, messages: readonly Message[]): void {
     const stream = this.#stream
-    const hasRoom = stream !== undefined && stream.queuedBytes + frame.bytes <= this.#options.limits.sendQueueBytesMax
-    if (!hasRoom || !stream.write(frame.parts)) {
+    const fits = stream !== undefined && stream.queuedBytes + frame.bytes <= this.#options.limits.sendQueueBytesMax
+    if (!fits || !stream.write(frame.parts)) {
       this.#drop(messages)
       return
     }
@@ -188,25 +185,25 @@ export class Remote {
     }
   }
 
-  /** Messages that were never handed to the socket. */
+  /** Counts messages that were never written to the socket, and keeps the proposals among them for the report. */
   #drop(messages: readonly Message[]): void {
     for (const message of messages) if (message.kind === 'propose') this.#unsent.push(message)
-    this.#count(messages.length)
+    this.#countDropped(messages.length)
   }
 
-  #count(dropped: number): void {
+  #countDropped(dropped: number): void {
     this.#traffic.droppedMessages += dropped
     this.#total.droppedMessages += dropped
     this.#reportUnreachable()
   }
 
-  /** At most once per turn of the loop, and never inside `Transport` methods. */
+  /** Reports in a microtask, so that drops are coalesced and the callback never runs inside a `Transport` method. */
   #reportUnreachable(): void {
-    if (this.#reportsUnreachable) return
-    this.#reportsUnreachable = true
+    if (this.#isReportScheduled) return
+    this.#isReportScheduled = true
     queueMicrotask(() => {
       const unsent = this.#unsent
-      this.#reportsUnreachable = false
+      this.#isReportScheduled = false
       this.#unsent = []
       if (!this.#isClosing) this.#options.events.unreachable(this.id, unsent)
     })
@@ -221,21 +218,21 @@ export class Remote {
   #dial(): void {
     const { identity, limits, tls } = this.#options
     const { url } = this
-    this.#giveUp = dial({ url, to: this.id, identity, timeoutMs: limits.dialTimeoutMs, tls }, (answer) => {
-      this.#giveUp = undefined
-      if ('socket' in answer) this.#opened(answer, url)
-      else this.#failed(answer.error)
+    this.#cancelDial = dial({ url, to: this.id, identity, timeoutMs: limits.dialTimeoutMs, tls }, (result) => {
+      this.#cancelDial = undefined
+      if ('socket' in result) this.#onStreamOpened(result, url)
+      else this.#onDialFailed(result.error)
     })
   }
 
-  #opened({ socket, agreedLevel }: Extract<DialAnswer, { socket: unknown }>, url: string): void {
+  #onStreamOpened({ socket, agreedLevel }: Extract<DialResult, { socket: unknown }>, url: string): void {
     // The URLs may have changed during the attempt.
-    this.#urlAt = Math.max(0, this.#urls.indexOf(url))
+    this.#urlIndex = Math.max(0, this.#urls.indexOf(url))
     const { clock, limits, log } = this.#options
     const stream = new Stream(socket, 'dialler', limits, clock, {
       frame: () => {},
       roundTrip: (ms) => this.#roundTrips.observe({ To: this.id }, ms / 1000),
-      closed: (cause) => this.#closed(cause),
+      closed: (cause) => this.#onStreamClosed(cause),
     })
     this.#stream = stream
     this.#connectedSinceMs = clock.monotonicMs()
@@ -247,30 +244,30 @@ export class Remote {
     this.#options.events.connected()
   }
 
-  #closed(cause: Error): void {
+  #onStreamClosed(cause: Error): void {
     const { clock, limits } = this.#options
     this.#stream = undefined
     if (this.#isClosing) {
       this.#onClosed?.()
       return
     }
-    this.#note(cause, 'lost the connection to another member')
+    this.#recordFailure(cause, 'lost the connection to another member')
     this.#reportUnreachable()
-    if (clock.monotonicMs() - this.#connectedSinceMs >= limits.settledMs) {
+    if (clock.monotonicMs() - this.#connectedSinceMs >= limits.stableStreamMs) {
       this.#failedRounds = 0
       this.#startRound()
     } else {
       this.#couldNotDial = false
-      this.#waitForRound()
+      this.#scheduleRound()
     }
   }
 
-  #failed(error: PeerError): void {
-    this.#note(error, 'cannot connect to another member')
+  #onDialFailed(error: PeerError): void {
+    this.#recordFailure(error, 'cannot connect to another member')
     if (error.code !== 'MUSTER_PEER_REFUSED') this.#isRoundRefused = false
     if (error.code === 'MUSTER_PEER_REMOVED') this.#options.removed(this.id)
     if (this.#isClosing) return
-    this.#urlAt = (this.#urlAt + 1) % this.#urls.length
+    this.#urlIndex = (this.#urlIndex + 1) % this.#urls.length
     this.#triesLeft--
     if (this.#triesLeft > 0) {
       this.#dial()
@@ -281,10 +278,10 @@ export class Remote {
       this.#options.events.gone(this.id)
     }
     this.#couldNotDial = true
-    this.#waitForRound()
+    this.#scheduleRound()
   }
 
-  #waitForRound(): void {
+  #scheduleRound(): void {
     const { limits, random } = this.#options
     this.#failedRounds++
     const fullMs = exponentialDelayMs(this.#failedRounds, limits.backoffMsMax, limits.backoffMsMin)
@@ -297,11 +294,11 @@ export class Remote {
     )
   }
 
-  #note(cause: Error, message: string): void {
+  #recordFailure(cause: Error, message: string): void {
     const code = cause instanceof PeerError ? cause.code : 'MUSTER_PEER_CLOSED'
-    const isNews = this.#lastFailure?.code !== code
+    const isNewFailure = this.#lastFailure?.code !== code
     this.#lastFailure = { code, message: cause.message }
-    if (!isNews) return
+    if (!isNewFailure) return
     this.#log.warn(this.id, code, { remote: this.id, url: this.url, code, reason: cause.message }, message)
   }
 }
