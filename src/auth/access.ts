@@ -1,23 +1,22 @@
 /**
- * Who may do what: roles, users, guests. Pure.
+ * Applies etcd's authorization rules to an authenticated user or a guest. All functions are pure.
  *
- * Owns: etcd's rules, from a known user to yes or no. Leaves to others: what a pattern covers
- * (patterns), who is asking (logins), requests (http/access/guard.ts).
+ * Pattern matching is in `patterns.ts`, authentication in `logins.ts`, and request handling in `http/access/guard.ts`.
  */
 import { BUILT_IN_ROLES } from '../api.ts'
 import { type AuthRecords, GUEST, ROOT, type User } from './records.ts'
 
-/** A request to the key space, as far as it matters here. */
-export interface KeyQuestion {
-  /** What follows `/v2/keys` in the path, decoded and otherwise as it came: empty, or begins with `/`. */
+/** The parts of a key space request that authorization depends on. */
+export interface KeyAccessRequest {
+  /** The path after `/v2/keys`, decoded but not normalized. It is empty or begins with `/`. */
   readonly key: string
   readonly write: boolean
-  /** The request said `recursive=true`, whatever its method. */
+  /** The request has `recursive=true`, whatever its method. */
   readonly recursive: boolean
 }
 
-/** Whether any role of a user allows it. Roles that do not exist are skipped; guest's rights do not count. */
-export function mayUser(records: AuthRecords, user: User, { key, write, recursive }: KeyQuestion): boolean {
+/** Whether any of the user's roles allows the request. Unknown roles are skipped, and the guest role's permissions do not apply. */
+export function userMayAccess(records: AuthRecords, user: User, { key, write, recursive }: KeyAccessRequest): boolean {
   if (user.roles === null) return false
   for (const name of user.roles) {
     if (name === ROOT) return true
@@ -29,26 +28,26 @@ export function mayUser(records: AuthRecords, user: User, { key, write, recursiv
   return false
 }
 
-/** Whether a request without credentials may. As in etcd, `recursive` asks no more of guests than any request. */
-export function mayGuest(records: AuthRecords, { key, write }: KeyQuestion): boolean {
+/** Whether a request without credentials is allowed. As in etcd, `recursive` requires no extra permission for guests. */
+export function guestMayAccess(records: AuthRecords, { key, write }: KeyAccessRequest): boolean {
   const rules = records.rules(GUEST)
   return rules !== undefined && (write ? rules.write : rules.read).covers(key)
 }
 
-/** Whether a user is an administrator: may change users, roles, members and the flag. */
+/** Whether a user is an administrator, who may change users, roles and members, and enable or disable authentication. */
 export function isRoot(user: User): boolean {
   return user.roles?.includes(ROOT) === true
 }
 
-/** What only root and one built-in role may do: take backups, or see the clients and the command line. */
-export type Duty = 'backup' | 'monitor'
+/** An operation reserved for root and one built-in role: taking backups, or viewing the clients and the command line. */
+export type Privilege = 'backup' | 'monitor'
 
-export function hasDuty(records: AuthRecords, user: User, duty: Duty): boolean {
-  const role = BUILT_IN_ROLES[duty]
+export function hasPrivilege(records: AuthRecords, user: User, privilege: Privilege): boolean {
+  const role = BUILT_IN_ROLES[privilege]
   return isRoot(user) || (user.roles?.includes(role) === true && records.isBuiltIn(role))
 }
 
-/** Whether any role of a user, or else that of guests, has a pattern for writing. */
+/** Whether any of the user's roles has a write pattern. Without a user, the guest role is checked. */
 export function mayWriteAnything(records: AuthRecords, user: User | undefined): boolean {
   const roles = user === undefined ? [GUEST] : (user.roles ?? [])
   return roles.some((name) => name === ROOT || (records.role(name)?.permissions.kv.write?.length ?? 0) > 0)

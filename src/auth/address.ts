@@ -1,10 +1,10 @@
 /**
- * Which client an address is of, for bounds that are counted by client.
+ * Maps an IP address to a client key, for per-client limits.
  *
- * Owns: that whoever has one IPv6 address has a whole network of them.
+ * A client with one IPv6 address usually controls a whole /64 network, so that network counts as one client.
  */
 
-/** The address as it is counted: an IPv6 address by its first 64 bits, any other as it is. */
+/** Returns the first 64 bits of an IPv6 address, and any other address unchanged. */
 export function clientOf(address: string): string {
   if (!address.includes(':') || address.startsWith('::ffff:')) return address
   const [head = '', tail = ''] = address.split('::', 2)

@@ -1,54 +1,62 @@
 /**
- * Making a change of users, roles or the flag.
+ * Carries out changes to users, roles and the auth-enabled flag.
  *
- * Owns: the way from a decision to the replicated state: read what is true now, decide, hash, write, and decide again when somebody
- * else was faster. Leaves to others: deciding (users, roles, flag), replication (the member behind the port).
+ * Each change does a quorum read, computes its writes, hashes the password if any, and proposes the writes. If another change commits
+ * first, it is computed again. The rules are in `users.ts`, `roles.ts` and `enable.ts`.
  */
 import type { AccessCommand, AuthCommand } from '../store/commands/command.ts'
-import { type Change, type Decision, type Refused, refuse, withinTotal } from './decision.ts'
+import { type AuthChange, type AuthDecision, type AuthRejection, enforceTotalLength, refuse } from './decision.ts'
 import type { AuthRecords } from './records.ts'
 
-/** Changes that wait for their turn at one member. One more is refused. */
+/** The most changes that may be queued at one member. Further changes are refused. */
 export const CHANGES_WAITING_MAX = 1_000
-/** How often a change is computed anew because another member's came first; then it is given up. The leader's may all come first. */
+/**
+ * How often a change is recomputed after losing a race with another member, before it fails. All of the leader's queued changes may win
+ * first.
+ */
 export const TRIES_MAX = CHANGES_WAITING_MAX
 
-/** `limit`: the name of a queue's limit, where that refused the request. */
-interface Obstacle {
+/** Why a write or read failed. `limit` names the queue limit that was reached, if that was the cause. */
+interface RequestFailure {
   readonly condition?: string
   readonly limit?: string
 }
 
-/** What a change needs from the member. */
+/** The member operations that a change needs. */
 export interface AuthWriter {
-  /** `done` gets the store's answer; `condition` is there when the world got in the way. */
-  write(command: AuthCommand | AccessCommand, done: (answer: { readonly ok: boolean } & Obstacle) => void): void
-  /** `done` gets undefined once what this member knows is as new as anybody's. */
-  quorumRead(done: (refusal: Obstacle | undefined) => void): void
+  /** `done` receives the store's result. Its `condition` is set for an operational failure, such as no leader or a full store. */
+  write(command: AuthCommand | AccessCommand, done: (result: { readonly ok: boolean } & RequestFailure) => void): void
+  /** `done` receives undefined once this member's state is up to date. */
+  quorumRead(done: (refusal: RequestFailure | undefined) => void): void
 }
 
 export interface ChangeRequest {
-  /** Decides from the records of this moment. May be called several times. @param hash Of the password, once it was made. */
-  readonly decide: (hash: string) => Decision
-  /** Asked for when there is a change, once. Undefined: the change needs no password. `done` gets undefined when it is refused. */
+  /**
+   * Computes the change from the current records. May be called several times. @param hash The password's hash, once it has been computed.
+   */
+  readonly decide: (hash: string) => AuthDecision
+  /**
+   * Hashes the password. Called once, and only if there is a change. Undefined if no password is needed. `done` receives undefined if
+   * hashing is refused.
+   */
   readonly hash?: ((done: (hash: string | undefined) => void) => void) | undefined
-  /** The cluster has the level of the command `access`, and the change may need it. */
-  readonly isLarge?: boolean
+  /** The change may need the `access` command, and the cluster's feature level supports that command. */
+  readonly needsAccessCommand?: boolean
 }
 
-/** `failed`: not done as far as this member knows. `busy`: too many passwords wait to be hashed, nothing was done. */
-export type Ended = Refused | Change | 'failed' | 'busy'
+/** `failed`: the change is not known to have been applied. `busy`: the password hashing queue is full, and nothing was changed. */
+export type AuthChangeResult = AuthRejection | AuthChange | 'failed' | 'busy'
 
-interface Waiting {
+interface QueuedAuthChange {
   readonly attempt: () => void
-  readonly done: (end: Ended) => void
+  readonly done: (result: AuthChangeResult) => void
 }
 
-/** Carries the changes of one member out, one at a time. Of several that are written at once, only the first could succeed. */
+/** Carries out one member's changes one at a time. If several were proposed at once, only the first could succeed. */
 export class Administration {
   readonly #records: AuthRecords
   readonly #member: AuthWriter
-  readonly #waiting: Waiting[] = []
+  readonly #waiting: QueuedAuthChange[] = []
   #isWriting = false
 
   constructor(records: AuthRecords, member: AuthWriter) {
@@ -57,46 +65,47 @@ export class Administration {
   }
 
   /** @param done Called once. */
-  change({ decide, hash, isLarge = false }: ChangeRequest, done: (end: Ended) => void): void {
+  change({ decide, hash, needsAccessCommand = false }: ChangeRequest, done: (result: AuthChangeResult) => void): void {
     let tries = 0
-    const attempt = (made: string): void => {
-      if (this.#isWriting) return this.#wait({ attempt: () => attempt(made), done })
-      const decision = withinTotal(this.#records, decide(made))
+    const attempt = (passwordHash: string): void => {
+      if (this.#isWriting) return this.#enqueue({ attempt: () => attempt(passwordHash), done })
+      const decision = enforceTotalLength(this.#records, decide(passwordHash))
       const isChange = decision.kind === 'change'
-      if (isChange && hash !== undefined && made === '') {
+      if (isChange && hash !== undefined && passwordHash === '') {
         hash((fresh) => (fresh === undefined ? done('busy') : attempt(fresh)))
         return
       }
       const prevAuthIndex = this.#records.index
-      if (!isChange && !(decision.lays && prevAuthIndex === 0)) {
+      if (!isChange && !(decision.createsDirectories && prevAuthIndex === 0)) {
         done(decision)
         return
       }
       tries += 1
       const puts = isChange ? decision.puts : []
-      // A cluster that has tokens has that level.
-      const kind = isLarge || puts.some(({ key }) => key.startsWith('tokens/')) ? 'access' : 'auth'
+      // A cluster that has tokens is already at the feature level for `access`.
+      const kind = needsAccessCommand || puts.some(({ key }) => key.startsWith('tokens/')) ? 'access' : 'auth'
       this.#isWriting = true
-      this.#member.write({ kind, prevAuthIndex, puts }, (answer) => {
+      this.#member.write({ kind, prevAuthIndex, puts }, (result) => {
         this.#isWriting = false
-        if (answer.ok) done(decision)
-        else if (answer.condition === undefined && tries < TRIES_MAX) attempt(made)
-        else done(failure(answer))
-        // Otherwise, without a leader, each would wait for the timeouts of all before it.
-        if (answer.condition !== undefined) for (const other of this.#waiting.splice(0)) other.done(failure(answer))
+        if (result.ok) done(decision)
+        else if (result.condition === undefined && tries < TRIES_MAX) attempt(passwordHash)
+        else done(toFailureResult(result))
+        // Fail the queued changes too. Without a leader, each would otherwise wait for the timeouts of all earlier changes.
+        if (result.condition !== undefined)
+          for (const other of this.#waiting.splice(0)) other.done(toFailureResult(result))
         while (!this.#isWriting && this.#waiting.length > 0) this.#waiting.shift()?.attempt()
       })
     }
-    this.#member.quorumRead((refusal) => (refusal === undefined ? attempt('') : done(failure(refusal))))
+    this.#member.quorumRead((refusal) => (refusal === undefined ? attempt('') : done(toFailureResult(refusal))))
   }
 
-  #wait(change: Waiting): void {
+  #enqueue(change: QueuedAuthChange): void {
     if (this.#waiting.length < CHANGES_WAITING_MAX) this.#waiting.push(change)
-    else change.done(failure({ limit: `${CHANGES_WAITING_MAX} changes of users, roles and tokens` }))
+    else change.done(toFailureResult({ limit: `${CHANGES_WAITING_MAX} changes of users, roles and tokens` }))
   }
 }
 
-function failure({ condition, limit }: Obstacle): Ended {
+function toFailureResult({ condition, limit }: RequestFailure): AuthChangeResult {
   if (condition === 'MUSTER_NO_SPACE' || condition === 'MUSTER_NO_MEMORY')
     return refuse(500, 'the store is full: delete keys, users or tokens, or give the members more room')
   return limit === undefined ? 'failed' : refuse(500, `too many requests wait (${limit} reached): try again shortly`)

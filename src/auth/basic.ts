@@ -1,20 +1,20 @@
 /**
- * The `Authorization` header: HTTP Basic, read as strictly as Go does.
+ * Parses and formats the `Authorization` header for HTTP Basic authentication, as strictly as Go does.
  */
 
-/** Who somebody says to be, and the proof. */
-export interface Credentials {
+/** A user name and password. */
+export interface BasicCredentials {
   readonly user: string
   /** Bytes as sent. */
   readonly password: Buffer
 }
 
 const SCHEME = /^basic /i
-/** Base64 of the usual alphabet with its padding; nothing else may be in it. */
+/** Standard Base64 with padding, and no other characters. */
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/
 
-/** Reads a header's value. Undefined: it is of another scheme, or malformed. */
-export function parseBasic(header: string): Credentials | undefined {
+/** Parses a header value. Returns undefined if it has another scheme or is malformed. */
+export function parseBasic(header: string): BasicCredentials | undefined {
   if (!SCHEME.test(header)) return undefined
   const encoded = header.slice('basic '.length)
   if (!BASE64.test(encoded)) return undefined
@@ -24,7 +24,7 @@ export function parseBasic(header: string): Credentials | undefined {
   return { user: bytes.toString('utf8', 0, colon), password: bytes.subarray(colon + 1) }
 }
 
-/** The usual header for credentials: one text for each name and password, as nearly all clients write it. */
-export function formatBasic({ user, password }: Credentials): string {
+/** The canonical header for these credentials, which is the form that nearly all clients send. */
+export function formatBasic({ user, password }: BasicCredentials): string {
   return `Basic ${Buffer.concat([Buffer.from(`${user}:`), password]).toString('base64')}`
 }

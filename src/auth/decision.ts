@@ -1,69 +1,69 @@
 /**
- * What a request to change users, roles or the flag comes to.
- *
- * Owns: the shapes, and the bounds of what is kept. Leaves to others: deciding (users, roles, flag), doing it (administration).
+ * The result of evaluating a request to change users, roles or the auth-enabled flag, and the size limits of auth records.
  */
 import type { AuthPut } from '../store/commands/command.ts'
 import type { AuthRecords, Role, User } from './records.ts'
 
-/** The answer is no, or there is nothing to do. */
-export interface Refused {
+/** The request is refused, or would change nothing. */
+export interface AuthRejection {
   readonly kind: 'refused'
   readonly status: number
-  /** Exactly as on the wire. */
+  /** The message exactly as it is sent to the client. */
   readonly message: string
-  /** etcd has by then asked its store to change something, and so made its directories if they were missing. */
-  readonly lays: boolean
+  /** etcd refuses this request only in its store, after it has created the auth directories if they were missing. */
+  readonly createsDirectories: boolean
 }
 
-/** Done once these puts are. */
-export interface Change {
+/** An accepted request, which takes effect when these puts are applied. */
+export interface AuthChange {
   readonly kind: 'change'
   readonly status: 200 | 201
   readonly puts: readonly AuthPut[]
-  /** What the body shows; undefined: it is empty. */
+  /** The record to return in the response body, or undefined for an empty body. */
   readonly shown: { readonly user: User } | { readonly role: Role } | undefined
 }
 
-export type Decision = Refused | Change
+export type AuthDecision = AuthRejection | AuthChange
 
-/** Users, and roles, that may exist. One more is refused. */
+/** The maximum number of users, and separately of roles. */
 export const RECORDS_MAX = 10_000
-/** Characters that the record of a user or role may have. A change that leads to more is refused. */
+/** The maximum length of a user or role record, in characters. */
 export const RECORD_LENGTH_MAX = 256 * 1024
 
-/** The same for all of them together. A member keeps them parsed, which can take ten times as much. */
-const ALL_LENGTH_MAX = 8 * 1024 * 1024
+/** The maximum length of all user and role records together. A member keeps them parsed, which can take ten times as much memory. */
+const TOTAL_LENGTH_MAX = 8 * 1024 * 1024
 
-/** Refuses before the store was asked for anything. */
-export function refuse(status: number, message: string): Refused {
-  return { kind: 'refused', status, message, lays: false }
+/** Refuses a request that etcd refuses before it reaches the store. */
+export function refuse(status: number, message: string): AuthRejection {
+  return { kind: 'refused', status, message, createsDirectories: false }
 }
 
-/** Refuses as a store would that was asked to make the change. */
-export function refuseLate(status: number, message: string): Refused {
-  return { kind: 'refused', status, message, lays: true }
+/** Refuses a request that etcd refuses only when its store attempts the change. */
+export function refuseInStore(status: number, message: string): AuthRejection {
+  return { kind: 'refused', status, message, createsDirectories: true }
 }
 
-/** A change, unless it would go beyond a bound. */
-export function change(status: 200 | 201, puts: readonly AuthPut[], shown: Change['shown']): Decision {
+/** Returns an accepted change, or a refusal if a record would be too large. */
+export function change(status: 200 | 201, puts: readonly AuthPut[], shown: AuthChange['shown']): AuthDecision {
   if (puts.some(({ value }) => (value?.length ?? 0) > RECORD_LENGTH_MAX))
     return refuse(413, 'auth: The record is too large')
   return { kind: 'change', status, puts, shown }
 }
 
-/** The decision, unless it would make users and roles too large together. What makes them no larger always passes. */
-export function withinTotal(records: AuthRecords, decision: Decision): Decision {
+/**
+ * Refuses a change that would take users and roles over their total length limit. A change that does not increase the total always passes.
+ */
+export function enforceTotalLength(records: AuthRecords, decision: AuthDecision): AuthDecision {
   if (decision.kind !== 'change') return decision
   const { before, after } = records.lengthWith(decision.puts)
-  if (after <= Math.max(before, ALL_LENGTH_MAX)) return decision
+  if (after <= Math.max(before, TOTAL_LENGTH_MAX)) return decision
   return refuse(
     413,
-    `auth: Users and roles may have ${ALL_LENGTH_MAX} characters together: remove some, or use patterns with *`,
+    `auth: Users and roles may have ${TOTAL_LENGTH_MAX} characters together: remove some, or use patterns with *`,
   )
 }
 
-/** The refusal of one record too many. */
-export function refuseAnother(what: 'users' | 'roles'): Refused {
+/** The refusal for exceeding `RECORDS_MAX`. */
+export function refuseTooMany(what: 'users' | 'roles'): AuthRejection {
   return refuse(403, `auth: The maximum number of ${what} is reached`)
 }

@@ -1,44 +1,48 @@
 /**
- * What it takes to have the users and roles that somebody declares, as an access file does. Pure.
+ * Computes the writes that make users and roles match a declaration, such as an access file. Pure.
  *
- * Owns: that passwords and tokens stay as they are, and that neither root nor whoever asks loses the role root.
+ * Passwords and tokens are left unchanged. Neither root nor the caller can lose the root role.
  */
 import type { AccessJson } from '../api.ts'
 import type { AuthPut } from '../store/commands/command.ts'
-import { change, type Decision, RECORDS_MAX, type Refused, refuse, refuseAnother } from './decision.ts'
+import { type AuthDecision, type AuthRejection, change, RECORDS_MAX, refuse, refuseTooMany } from './decision.ts'
 import { type AuthRecords, GUEST, putRole, putUser, ROOT, sortedNames } from './records.ts'
 import { refuseBuiltIn } from './roles.ts'
 import { refuseNestedServices } from './services.ts'
-import { revokingAll } from './tokens.ts'
+import { revokeTokensOf } from './tokens.ts'
 
-export interface Declared extends AccessJson {
-  /** Users and roles that are not named go too. */
+export interface DeclaredAccess extends AccessJson {
+  /** Also delete users and roles that are not declared. */
   readonly prune: boolean
 }
 
-/** @param asker Undefined while authentication is disabled. */
-export function decideDeclared(records: AuthRecords, declared: Declared, asker: string | undefined): Decision {
+/** @param caller The requesting user. Undefined while authentication is disabled. */
+export function decideDeclared(
+  records: AuthRecords,
+  declared: DeclaredAccess,
+  caller: string | undefined,
+): AuthDecision {
   const users = new Map(declared.users.map(({ user, roles }) => [user, user === ROOT ? [...roles, ROOT] : roles]))
   const roles = new Map(declared.roles.map((role) => [role.role, role]))
   if (users.size < declared.users.length || roles.size < declared.roles.length) {
     return refuse(400, 'a user or a role is named twice')
   }
-  // Without a role of that name, enabling authentication would give guests everything.
+  // Without a `guest` role, enabling authentication would give guests full access.
   if (declared.prune && !roles.has(GUEST)) roles.set(GUEST, { role: GUEST, read: [], write: [] })
-  const unnamed = (names: readonly string[], named: ReadonlyMap<string, unknown>): ReadonlySet<string> =>
+  const undeclared = (names: readonly string[], named: ReadonlyMap<string, unknown>): ReadonlySet<string> =>
     new Set(declared.prune ? names.filter((name) => name !== ROOT && !named.has(name)) : [])
-  const gone = { users: unnamed(records.userNames(), users), roles: unnamed(records.roleNames(), roles) }
+  const removed = { users: undeclared(records.userNames(), users), roles: undeclared(records.roleNames(), roles) }
 
   const exists = (role: string): boolean =>
-    roles.has(role) || (records.role(role) !== undefined && !gone.roles.has(role))
+    roles.has(role) || (records.role(role) !== undefined && !removed.roles.has(role))
   for (const [user, granted] of users) {
     const missing = granted.find((role) => !exists(role))
     if (missing !== undefined) return refuse(400, `the user "${user}" has the role "${missing}", which does not exist`)
   }
-  if (asker !== undefined && (gone.users.has(asker) || users.get(asker)?.includes(ROOT) === false)) {
+  if (caller !== undefined && (removed.users.has(caller) || users.get(caller)?.includes(ROOT) === false)) {
     return refuse(
       409,
-      `this would take the role root from "${asker}", who asks for it: let another administrator do it`,
+      `this would take the role root from "${caller}", who asks for it: let another administrator do it`,
     )
   }
   const builtIn = [...roles.keys()].find((name) => records.isBuiltIn(name))
@@ -53,52 +57,52 @@ export function decideDeclared(records: AuthRecords, declared: Declared, asker: 
     })),
   )
   if (nested !== undefined) return nested
-  // A deleted role may still stand in the records of its holders. They must not get a new one of that name.
+  // User records may still name a deleted role. Those users must not gain a new role of the same name.
   for (const user of added.size === 0 ? [] : records.userNames()) {
     const held = records.user(user)?.roles ?? []
     const kept = held.filter((role) => !added.has(role))
-    if (kept.length < held.length && !users.has(user) && !gone.users.has(user)) users.set(user, kept)
+    if (kept.length < held.length && !users.has(user) && !removed.users.has(user)) users.set(user, kept)
   }
 
   const puts: AuthPut[] = []
   for (const { role, read, write } of roles.values()) {
     const old = records.role(role)?.permissions.kv
     if (old !== undefined && isSameSet(old.read, read) && isSameSet(old.write, write)) continue
-    puts.push(putRole({ role, permissions: { kv: { read: asSet(read), write: asSet(write) } } }))
+    puts.push(putRole({ role, permissions: { kv: { read: sortedUnique(read), write: sortedUnique(write) } } }))
   }
   for (const [user, granted] of users) {
     const old = records.user(user)
     if (old === undefined || !isSameSet(old.roles, granted))
-      puts.push(putUser({ user, hash: old?.hash ?? '', roles: asSet(granted) }))
+      puts.push(putUser({ user, hash: old?.hash ?? '', roles: sortedUnique(granted) }))
   }
   const removals = (['users', 'roles'] as const).flatMap((section) =>
-    [...gone[section]].map((name) => ({ key: `${section}/${name}`, value: undefined })),
+    [...removed[section]].map((name) => ({ key: `${section}/${name}`, value: undefined })),
   )
   return (
-    tooMany('users', records.userNames(), users, gone.users) ??
-    tooMany(
+    refuseIfTooMany('users', records.userNames(), users, removed.users) ??
+    refuseIfTooMany(
       'roles',
       records.roleNames().filter((name) => name !== ROOT),
       roles,
-      gone.roles,
+      removed.roles,
     ) ??
-    change(200, [...puts, ...removals, ...revokingAll(records, gone.users)], undefined)
+    change(200, [...puts, ...removals, ...revokeTokensOf(records, removed.users)], undefined)
   )
 }
 
-function tooMany(
+function refuseIfTooMany(
   what: 'users' | 'roles',
   present: readonly string[],
   named: ReadonlyMap<string, unknown>,
-  gone: ReadonlySet<string>,
-): Refused | undefined {
-  return new Set([...present, ...named.keys()]).size - gone.size > RECORDS_MAX ? refuseAnother(what) : undefined
+  removed: ReadonlySet<string>,
+): AuthRejection | undefined {
+  return new Set([...present, ...named.keys()]).size - removed.size > RECORDS_MAX ? refuseTooMany(what) : undefined
 }
 
-function asSet(names: readonly string[] | null): readonly string[] {
+function sortedUnique(names: readonly string[] | null): readonly string[] {
   return sortedNames(new Set(names))
 }
 
 function isSameSet(one: readonly string[] | null, other: readonly string[]): boolean {
-  return JSON.stringify(asSet(one)) === JSON.stringify(asSet(other))
+  return JSON.stringify(sortedUnique(one)) === JSON.stringify(sortedUnique(other))
 }

@@ -1,9 +1,9 @@
-/** What puts will change, in words that hold no secret: for the diff of an access file, and for the audit log. Pure. */
+/** Describes the effect of auth puts without revealing secrets, for the diff of an access file and for the audit log. Pure. */
 import type { AccessChangeJson } from '../api.ts'
 import type { AuthPut } from '../store/commands/command.ts'
 import type { AuthRecords, Role, Token, User } from './records.ts'
 
-/** @param records From before the puts. */
+/** @param records The state before the puts. */
 export function differencesOf(records: AuthRecords, puts: readonly AuthPut[]): readonly AccessChangeJson[] {
   return puts.map(({ key, value }) => {
     if (key === 'enabled') {
@@ -11,10 +11,11 @@ export function differencesOf(records: AuthRecords, puts: readonly AuthPut[]): r
       return { kind: 'authentication', name, action: 'changed', gains: [], losses: [] }
     }
     const name = key.slice(key.indexOf('/') + 1)
-    const now: unknown = value === undefined ? undefined : JSON.parse(value)
-    if (key.startsWith('roles/')) return compare('role', name, records.role(name), now as Role | undefined, rightsOf)
-    if (key.startsWith('tokens/')) return compare('token', name, records.token(name), now as Token | undefined, factsOf)
-    const [before, after] = [records.user(name), now as User | undefined]
+    const parsed: unknown = value === undefined ? undefined : JSON.parse(value)
+    if (key.startsWith('roles/')) return compare('role', name, records.role(name), parsed as Role | undefined, rightsOf)
+    if (key.startsWith('tokens/'))
+      return compare('token', name, records.token(name), parsed as Token | undefined, tokenDetailsOf)
+    const [before, after] = [records.user(name), parsed as User | undefined]
     const difference = compare('user', name, before, after, ({ roles }) => (roles ?? []).map((role) => `role ${role}`))
     const hasNewPassword = after !== undefined && after.hash !== (before?.hash ?? '')
     return hasNewPassword ? { ...difference, gains: [...difference.gains, 'new password'] } : difference
@@ -43,6 +44,6 @@ function rightsOf({ permissions: { kv } }: Role): readonly string[] {
   return (['read', 'write'] as const).flatMap((verb) => (kv[verb] ?? []).map((pattern) => `${verb} ${pattern}`))
 }
 
-function factsOf({ user, expiresMs }: Token): readonly string[] {
+function tokenDetailsOf({ user, expiresMs }: Token): readonly string[] {
   return [`user ${user}`, ...(expiresMs === undefined ? [] : [`expiration ${new Date(expiresMs).toISOString()}`])]
 }

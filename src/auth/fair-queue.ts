@@ -1,35 +1,35 @@
 /**
- * Work that is dear: few at a time, one at a time for each client address, addresses in turn.
+ * A fair queue for expensive work, such as password hashing. It runs a few jobs at a time, at most one per client address, and serves
+ * addresses round-robin.
  *
- * Owns: the order and the bounds. Leaves to others: the work.
- *
- * Passwords are hashed by the threads that also serve the disk, so only some of the four may be taken. Whoever guesses passwords
- * waits for himself, not others for him: when there is no room left, one of whom nothing waits takes a place of whoever has most.
+ * Passwords are hashed on the four threads that also do disk I/O, so only some of them may be used. A client that guesses passwords delays
+ * only itself: when the queue is full, a job from a new address evicts a job of the address with the most queued jobs.
  */
 
 export interface FairQueueLimits {
-  /** How many run at a time. */
+  /** The maximum number of concurrent jobs. */
   readonly runningMax: number
-  /** How many may wait, all addresses together. One more is refused, or the last of the address that has most. */
+  /**
+   * The maximum number of queued jobs over all addresses. Beyond it, a new job is refused or evicts the newest job of the busiest address.
+   */
   readonly waitingMax: number
-  /** How many of one address may wait. One more is refused. */
+  /** The maximum number of queued jobs per address. Further jobs are refused. */
   readonly waitingPerAddressMax: number
 }
 
-/** Work to do. It calls `finished` exactly once, later. */
-export type Work = (finished: () => void) => void
+/** A job. It must call `finished` exactly once, asynchronously. */
+export type FairQueueJob = (finished: () => void) => void
 
-interface Entry {
-  readonly work: Work
+interface QueuedJob {
+  readonly work: FairQueueJob
   readonly drop: () => void
 }
 
-/** Runs work within bounds. */
 export class FairQueue {
   readonly #limits: FairQueueLimits
-  /** What waits, by address. An address stays while something of it waits or runs. */
-  readonly #waiting = new Map<string, Entry[]>()
-  /** Addresses of which something waits and nothing runs, the next first. */
+  /** Queued jobs by address. An address stays in the map while it has a queued or running job. */
+  readonly #waiting = new Map<string, QueuedJob[]>()
+  /** Addresses with queued jobs and no running job, in the order in which they are served. */
   readonly #ready: string[] = []
   #waitingCount = 0
   #running = 0
@@ -39,15 +39,15 @@ export class FairQueue {
   }
 
   /**
-   * Runs it when its turn comes, maybe before this returns. False: too many wait, and it will not be run.
+   * Queues a job, which may start before this returns. Returns false if the queue is full, in which case the job never runs.
    *
-   * @param drop Called instead of `work` when its place is given to another address.
+   * @param drop Called instead of `work` if the job is evicted for another address.
    */
-  add(address: string, work: Work, drop: () => void): boolean {
+  add(address: string, work: FairQueueJob, drop: () => void): boolean {
     const own = this.#waiting.get(address)
     if (own === undefined) {
       const isFull = this.#running >= this.#limits.runningMax && this.#waitingCount >= this.#limits.waitingMax
-      if (isFull && !this.#makeRoom()) return false
+      if (isFull && !this.#evictOne()) return false
       this.#waiting.set(address, [{ work, drop }])
       this.#ready.push(address)
     } else {
@@ -56,36 +56,36 @@ export class FairQueue {
       own.push({ work, drop })
     }
     this.#waitingCount += 1
-    this.#next()
+    this.#startJobs()
     return true
   }
 
-  /** Takes its last place from the address that has most; false: none has more than one. */
-  #makeRoom(): boolean {
-    let most: Entry[] = []
-    for (const entries of this.#waiting.values()) if (entries.length > most.length) most = entries
-    const last = most.length > 1 ? most.pop() : undefined
+  /** Evicts the newest job of the address with the most queued jobs. Returns false if no address has more than one. */
+  #evictOne(): boolean {
+    let longest: QueuedJob[] = []
+    for (const entries of this.#waiting.values()) if (entries.length > longest.length) longest = entries
+    const last = longest.length > 1 ? longest.pop() : undefined
     if (last === undefined) return false
     this.#waitingCount -= 1
     last.drop()
     return true
   }
 
-  #next(): void {
+  #startJobs(): void {
     while (this.#running < this.#limits.runningMax) {
       const address = this.#ready.shift()
       const entry = address === undefined ? undefined : this.#waiting.get(address)?.shift()
       if (address === undefined || entry === undefined) return
       this.#running += 1
       this.#waitingCount -= 1
-      entry.work(() => this.#finished(address))
+      entry.work(() => this.#onFinished(address))
     }
   }
 
-  #finished(address: string): void {
+  #onFinished(address: string): void {
     this.#running -= 1
     if (this.#waiting.get(address)?.length === 0) this.#waiting.delete(address)
     else this.#ready.push(address)
-    this.#next()
+    this.#startJobs()
   }
 }

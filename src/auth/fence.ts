@@ -4,10 +4,13 @@ import type { AuthKey } from '../store/tree/auth-table.ts'
 import { isRoot } from './access.ts'
 import { type AuthRecords, GUEST, type Token, type User } from './records.ts'
 
-/** Every entry carries these names. The writes of a user with more roles are fenced against any change of access instead, and so retried more often. */
+/**
+ * Every log entry carries the role names. The writes of a user with more roles are fenced against any access change instead, and so are
+ * retried more often.
+ */
 export const FENCE_ROLES_MAX = 32
 
-/** @param user As `records` has it now. Undefined: a guest. */
+/** @param user The user's current record, or undefined for a guest. */
 export function fenceOf(records: AuthRecords, user: User | undefined, token: Token | undefined): Fence {
   return { authIndex: records.index, keysJson: JSON.stringify(keysOf(records, user, token)) }
 }
@@ -19,7 +22,7 @@ function keysOf(records: AuthRecords, user: User | undefined, token: Token | und
   if (roles.length > FENCE_ROLES_MAX) return ['changed']
   const keys: AuthKey[] = [`users/${user.user}`]
   if (token !== undefined) keys.push(`tokens/${token.id}`)
-  // A role without a record is built in or grants nothing, so it has nothing to lose.
+  // A role without a record is built in or grants nothing, so no permission can be revoked from it.
   for (const role of roles) if (records.role(role) !== undefined && !records.isBuiltIn(role)) keys.push(`roles/${role}`)
   return keys
 }

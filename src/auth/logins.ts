@@ -1,27 +1,25 @@
 /**
- * Who is asking: from an `Authorization` header to a user.
+ * Authenticates a password login: resolves an `Authorization` header to a user.
  *
- * Owns: remembering verified logins, so that a password is hashed once and not on every request; checking one login once however
- * many requests bring it; the bounds. Leaves to others: what the user may (access), which requests are judged (http/access/guard.ts).
+ * Verified logins are cached, so that a password is not hashed on every request. Concurrent requests with the same login share one check.
  *
- * A login is remembered under a salted digest of the usual header for it, never the password itself, together with the hash it was
- * checked against: it counts as long as that is the user's hash. However a header spells it, it is one login; who spells it as all do
- * is found without a look at what it says.
+ * The cache key is a salted digest of the canonical header, never the password itself. An entry stores the hash that the password matched,
+ * and is valid while the user still has that hash. All spellings of a header share one entry, and a canonical header is found without being
+ * parsed.
  */
 import { hash as digest, randomBytes } from 'node:crypto'
 import { clientOf } from './address.ts'
-import { type Credentials, formatBasic, parseBasic } from './basic.ts'
+import { type BasicCredentials, formatBasic, parseBasic } from './basic.ts'
 import { FairQueue, type FairQueueLimits } from './fair-queue.ts'
-import { checkPassword, DECOY_HASH, hashPassword } from './password.ts'
+import { checkPassword, DUMMY_HASH, hashPassword } from './password.ts'
 import type { AuthRecords, User } from './records.ts'
 
-/** Bounds of logins. */
 export interface LoginLimits extends FairQueueLimits {
-  /** Logins that are remembered. One more, and the oldest is forgotten: it is hashed again when it comes. */
-  readonly rememberedMax: number
-  /** Requests that wait for their login. One more is told that there are too many. */
+  /** The size of the login cache. When it is full, the oldest login is evicted and has to be hashed again on its next use. */
+  readonly cachedMax: number
+  /** The most requests that may wait for authentication. Further requests get `busy`. */
   readonly requestsMax: number
-  /** Those of one address. */
+  /** The most requests from one address that may wait for authentication. */
   readonly requestsPerAddressMax: number
 }
 
@@ -29,75 +27,73 @@ export const LOGIN_LIMITS: LoginLimits = {
   runningMax: 2,
   waitingMax: 1000,
   waitingPerAddressMax: 100,
-  rememberedMax: 4096,
+  cachedMax: 4096,
   requestsMax: 20_000,
   requestsPerAddressMax: 256,
 }
 
-/** What a check came to. `busy`: it was not made, too many wait. */
-export type Login = User | 'wrong' | 'busy'
+/** The result of authentication. `busy` means that the password was not checked, because the queue is full. */
+export type LoginResult = User | 'wrong' | 'busy'
 
-interface Remembered {
+interface CachedLogin {
   readonly user: string
   readonly hash: string
 }
 
-interface Waiting {
+interface LoginWaiter {
   readonly isGone: () => boolean
-  readonly done: (login: Login) => void
+  readonly done: (login: LoginResult) => void
 }
 
-/** Requests that wait for one check. */
-interface Checking {
+/** The requests that wait for the same password check. */
+interface PendingVerification {
   readonly address: string
-  readonly waiting: Waiting[]
+  readonly waiting: LoginWaiter[]
 }
 
-/** How a password is compared with a hash; tests count. */
-export type Check = (password: Buffer, hash: string, done: (right: boolean) => void) => void
+/** Compares a password with a hash. Tests replace it to count the calls. */
+export type PasswordChecker = (password: Buffer, hash: string, done: (matches: boolean) => void) => void
 
-/** The logins of one member. */
+/** Verifies and caches the logins at one member. */
 export class Logins {
   readonly #records: AuthRecords
   readonly #limits: LoginLimits
-  readonly #check: Check
+  readonly #check: PasswordChecker
   readonly #queue: FairQueue
   readonly #salt = randomBytes(32).toString('latin1')
-  /** By digest, the oldest first. */
-  readonly #remembered = new Map<string, Remembered>()
-  /** Requests whose login is being checked, by its digest. */
-  readonly #checking = new Map<string, Checking>()
+  /** Verified logins by digest, oldest first. */
+  readonly #cache = new Map<string, CachedLogin>()
+  /** Requests whose login is being checked, by digest and client address. */
+  readonly #pending = new Map<string, PendingVerification>()
   #requests = 0
-  /** By address; none is zero. */
-  readonly #requestsOf = new Map<string, number>()
+  /** The number of waiting requests by address. An address is removed when its count reaches zero. */
+  readonly #requestsByAddress = new Map<string, number>()
 
-  constructor(records: AuthRecords, limits: LoginLimits = LOGIN_LIMITS, check: Check = checkPassword) {
+  constructor(records: AuthRecords, limits: LoginLimits = LOGIN_LIMITS, check: PasswordChecker = checkPassword) {
     this.#records = records
     this.#limits = limits
     this.#check = check
     this.#queue = new FairQueue(limits)
   }
 
-  /** Logins that are remembered. */
-  get rememberedCount(): number {
-    return this.#remembered.size
+  get cachedCount(): number {
+    return this.#cache.size
   }
 
-  /** The user of a login that is remembered and still counts, if the header spells it as all do. Nothing is checked or queued. */
-  remembered(header: string): User | undefined {
-    return this.#recall(this.#keyOf(header))
+  /** Returns the user of a valid cached login, if the header is in canonical form. Never hashes or queues anything. */
+  cached(header: string): User | undefined {
+    return this.#getCached(this.#keyOf(header))
   }
 
   /**
-   * Finds the user of a header that is there.
+   * Authenticates an `Authorization` header.
    *
-   * @param address Of the client: one check at a time for each.
-   * @param isGone Whether nobody waits for the answer any more.
-   * @param done Called once: before this returns when the login is remembered or cannot be one, else later; not when all who
-   * brought this login are gone.
+   * @param address The client's address. Each address gets one check at a time.
+   * @param isGone Whether the caller no longer needs the result.
+   * @param done Called once: synchronously if the login is cached or malformed, otherwise later. Not called if the caller is gone by then.
    */
-  find(header: string, address: string, isGone: () => boolean, done: (login: Login) => void): void {
-    const known = this.remembered(header)
+  find(header: string, address: string, isGone: () => boolean, done: (login: LoginResult) => void): void {
+    const known = this.cached(header)
     if (known !== undefined) {
       done(known)
       return
@@ -107,14 +103,14 @@ export class Logins {
       done('wrong')
       return
     }
-    const usual = formatBasic(credentials)
-    const key = this.#keyOf(usual)
-    const same = usual === header ? undefined : this.#recall(key)
+    const canonical = formatBasic(credentials)
+    const key = this.#keyOf(canonical)
+    const same = canonical === header ? undefined : this.#getCached(key)
     if (same !== undefined) done(same)
     else this.#enqueue(key, credentials, clientOf(address), { isGone, done })
   }
 
-  /** Hashes a new password in its turn. @param done Gets undefined when too many wait, or when it cannot be made. */
+  /** Hashes a new password through the fair queue. @param done Receives undefined if the queue is full or hashing fails. */
   hash(password: string, address: string, done: (hash: string | undefined) => void): void {
     const bytes = Buffer.from(password)
     const hashing = (finished: () => void): void => {
@@ -130,84 +126,83 @@ export class Logins {
     return digest('sha256', this.#salt + header, 'latin1')
   }
 
-  /** The user of a remembered login, while it counts. */
-  #recall(key: string): User | undefined {
-    const remembered = this.#remembered.get(key)
-    if (remembered === undefined) return undefined
-    const user = this.#records.user(remembered.user)
-    if (user !== undefined && user.hash === remembered.hash) return user
-    this.#remembered.delete(key)
+  /** Returns the user of a cached login, if the entry is still valid. */
+  #getCached(key: string): User | undefined {
+    const cached = this.#cache.get(key)
+    if (cached === undefined) return undefined
+    const user = this.#records.user(cached.user)
+    if (user !== undefined && user.hash === cached.hash) return user
+    this.#cache.delete(key)
     return undefined
   }
 
-  #enqueue(key: string, { user, password }: Credentials, address: string, waiting: Waiting): void {
-    const ofAddress = this.#requestsOf.get(address) ?? 0
+  #enqueue(key: string, { user, password }: BasicCredentials, address: string, waiting: LoginWaiter): void {
+    const ofAddress = this.#requestsByAddress.get(address) ?? 0
     if (this.#requests >= this.#limits.requestsMax || ofAddress >= this.#limits.requestsPerAddressMax) {
       waiting.done('busy')
       return
     }
-    // The same login from another address is another wait: who is slow to be served shall not slow down others.
-    const place = `${key} ${address}`
-    const others = this.#checking.get(place)
+    // The same login from another address is queued separately, so that an address with a long queue does not delay other addresses.
+    const pendingKey = `${key} ${address}`
+    const others = this.#pending.get(pendingKey)
     if (others !== undefined) {
       this.#count(address, 1)
       others.waiting.push(waiting)
       return
     }
-    this.#checking.set(place, { address, waiting: [waiting] })
+    this.#pending.set(pendingKey, { address, waiting: [waiting] })
     this.#count(address, 1)
-    const verify = (finished: () => void): void => this.#verify(key, place, user, password, finished)
-    const refuse = (): void => this.#answer(place, 'busy')
+    const verify = (finished: () => void): void => this.#verify(key, pendingKey, user, password, finished)
+    const refuse = (): void => this.#complete(pendingKey, 'busy')
     if (!this.#queue.add(address, verify, refuse)) refuse()
   }
 
-  #verify(key: string, place: string, name: string, password: Buffer, finished: () => void): void {
-    if (this.#checking.get(place)?.waiting.every(({ isGone }) => isGone()) !== false) {
-      this.#answer(place, 'wrong')
+  #verify(key: string, pendingKey: string, name: string, password: Buffer, finished: () => void): void {
+    if (this.#pending.get(pendingKey)?.waiting.every(({ isGone }) => isGone()) !== false) {
+      this.#complete(pendingKey, 'wrong')
       setImmediate(finished)
       return
     }
-    // It was found right for another address while this one waited.
-    const known = this.#recall(key)
+    // The login may have been verified for another address while this check was queued.
+    const known = this.#getCached(key)
     if (known !== undefined) {
-      this.#answer(place, known)
+      this.#complete(pendingKey, known)
       setImmediate(finished)
       return
     }
     const hash = this.#records.user(name)?.hash ?? ''
-    this.#check(password, hash || DECOY_HASH, (right) => {
+    this.#check(password, hash || DUMMY_HASH, (matches) => {
       const user = this.#records.user(name)
-      // The password changed meanwhile: this answer is about one that counts no more.
+      // The password changed during the check, so the result is stale.
       if (user !== undefined && user.hash !== hash) {
-        this.#verify(key, place, name, password, finished)
+        this.#verify(key, pendingKey, name, password, finished)
         return
       }
       finished()
-      if (right && user !== undefined) this.#remember(key, { user: name, hash })
-      this.#answer(place, right && user !== undefined ? user : 'wrong')
+      if (matches && user !== undefined) this.#addToCache(key, { user: name, hash })
+      this.#complete(pendingKey, matches && user !== undefined ? user : 'wrong')
     })
   }
 
-  #remember(key: string, login: Remembered): void {
-    const oldest =
-      this.#remembered.size >= this.#limits.rememberedMax ? this.#remembered.keys().next().value : undefined
-    if (oldest !== undefined) this.#remembered.delete(oldest)
-    this.#remembered.set(key, login)
+  #addToCache(key: string, login: CachedLogin): void {
+    const oldest = this.#cache.size >= this.#limits.cachedMax ? this.#cache.keys().next().value : undefined
+    if (oldest !== undefined) this.#cache.delete(oldest)
+    this.#cache.set(key, login)
   }
 
-  #answer(place: string, login: Login): void {
-    const checking = this.#checking.get(place)
+  #complete(pendingKey: string, login: LoginResult): void {
+    const checking = this.#pending.get(pendingKey)
     if (checking === undefined) return
     const { address, waiting } = checking
-    this.#checking.delete(place)
+    this.#pending.delete(pendingKey)
     this.#count(address, -waiting.length)
     for (const { isGone, done } of waiting) if (!isGone()) done(login)
   }
 
   #count(address: string, change: number): void {
     this.#requests += change
-    const now = (this.#requestsOf.get(address) ?? 0) + change
-    if (now === 0) this.#requestsOf.delete(address)
-    else this.#requestsOf.set(address, now)
+    const now = (this.#requestsByAddress.get(address) ?? 0) + change
+    if (now === 0) this.#requestsByAddress.delete(address)
+    else this.#requestsByAddress.set(address, now)
   }
 }

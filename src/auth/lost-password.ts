@@ -1,39 +1,39 @@
 /**
- * The way back in for whoever owns the data directory of a member when the password of root is lost.
+ * Lets the owner of a member's data directory reset a lost root password.
  *
- * Owns: the file in which `muster user passwd root --data-dir` asks for a new one, for how long that counts, what comes of it. The file
- * holds a hash, never the password. Leaves to others: writing the file (bin/), taking it on (server/recovery/), replication (administration).
+ * `muster user passwd root --data-dir` writes a request file with the new password's hash, never the password. This module defines that
+ * file, its expiry and the resulting change. The member picks the file up in `server/recovery/`.
  */
-import { change, type Decision, refuseLate } from './decision.ts'
+import { type AuthDecision, change, refuseInStore } from './decision.ts'
 import { hashPassword } from './password.ts'
 import { type AuthRecords, putUser, ROOT } from './records.ts'
 
-/** Stands beside the database. */
+/** The request file, in the data directory next to the database. */
 export const REQUEST_FILE = 'root-password.json'
-/** A request that nobody has taken on for so long is void: a forgotten one must not bring an old password back. Milliseconds. */
+/** A request expires after this long, so that a forgotten file cannot restore an old password. */
 export const REQUEST_MS_MAX = 3_600_000
 
-/** What the file says. */
-export interface PasswordRequest {
+/** The content of the request file. */
+export interface PasswordResetRequest {
   readonly hash: string
-  /** Wall time. */
+  /** The wall-clock time at which the reset was requested. */
   readonly askedMs: number
 }
 
-/** The text of a request for `password`. */
-export function requestText(password: string, nowMs: number): Promise<string> {
-  return new Promise((done, failed) => {
+/** Hashes `password` and returns the content of the request file. */
+export function formatResetRequest(password: string, nowMs: number): Promise<string> {
+  return new Promise((resolve, reject) => {
     hashPassword(Buffer.from(password), (error, hash) => {
-      if (error === null) done(`${JSON.stringify({ hash, askedMs: nowMs } satisfies PasswordRequest)}\n`)
-      else failed(error)
+      if (error === null) resolve(`${JSON.stringify({ hash, askedMs: nowMs } satisfies PasswordResetRequest)}\n`)
+      else reject(error)
     })
   })
 }
 
-/** Reads such a text. Undefined: it is none, or it does not count any more. */
-export function readRequest(text: string, nowMs: number): PasswordRequest | undefined {
+/** Parses a request file. Returns undefined if it is malformed or has expired. */
+export function parseResetRequest(text: string, nowMs: number): PasswordResetRequest | undefined {
   try {
-    const { hash, askedMs } = JSON.parse(text) as Partial<PasswordRequest>
+    const { hash, askedMs } = JSON.parse(text) as Partial<PasswordResetRequest>
     if (typeof hash !== 'string' || !hash.startsWith('$scrypt$') || typeof askedMs !== 'number') return undefined
     return Math.abs(nowMs - askedMs) <= REQUEST_MS_MAX ? { hash, askedMs } : undefined
   } catch {
@@ -41,10 +41,10 @@ export function readRequest(text: string, nowMs: number): PasswordRequest | unde
   }
 }
 
-/** Gives root that hash; makes the user where damage or an import has left none, since nobody else could. */
-export function decideRootHash(records: AuthRecords, hash: string): Decision {
+/** Sets root's password hash. Creates the root user if damage or an import has left none, since there is no other way to create it. */
+export function decideRootHash(records: AuthRecords, hash: string): AuthDecision {
   const old = records.user(ROOT)
-  if (old?.hash === hash) return refuseLate(409, 'auth: root has this password already')
+  if (old?.hash === hash) return refuseInStore(409, 'auth: root has this password already')
   const user = { user: ROOT, hash, roles: old?.roles ?? [ROOT] }
   return change(200, [putUser(user)], { user })
 }

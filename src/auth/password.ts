@@ -1,8 +1,8 @@
 /**
- * Passwords: hashing and checking, in the thread pool.
+ * Hashes and verifies passwords with scrypt, in the thread pool.
  *
- * Owns: the format of a kept hash, which carries its parameters, so that later releases may choose others and old hashes still
- * count. Leaves to others: how many run at a time (fair-queue), what was checked already (logins).
+ * A stored hash includes its parameters, so later releases can change them and still verify old hashes. Concurrency is limited in
+ * `fair-queue.ts`, and results are cached in `logins.ts`.
  */
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto'
 import { checkBcrypt, isBcrypt } from './bcrypt.ts'
@@ -14,42 +14,42 @@ interface Cost {
   readonly p: number
 }
 
-/** 32 MiB and about as long as bcrypt takes at cost 11, for each hash that is made now. */
+/** The cost of new hashes: 32 MiB, and about the time of bcrypt at cost 11. */
 const COST: Cost = { ln: 15, r: 8, p: 1 }
 const SALT_BYTES = 16
 const KEY_BYTES = 32
-/** What a kept hash may ask for. Bytes. */
+/** The most memory that the parameters of a stored hash may require. */
 const MEMORY_BYTES_MAX = 256 * 1024 * 1024
-const KEPT = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([A-Za-z0-9+/]{2,128})\$([A-Za-z0-9+/]{2,128})$/
+const SCRYPT_HASH = /^\$scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([A-Za-z0-9+/]{2,128})\$([A-Za-z0-9+/]{2,128})$/
 
-/** Something to check a password against that nobody has: an unknown user shall take as long as a wrong password. */
-export const DECOY_HASH = format(COST, randomBytes(SALT_BYTES), Buffer.alloc(KEY_BYTES))
+/** A hash that no password matches. Unknown users are checked against it, so that they take as long as a wrong password. */
+export const DUMMY_HASH = format(COST, randomBytes(SALT_BYTES), Buffer.alloc(KEY_BYTES))
 
-/** Hashes a password with a new salt. @param done Gets `$scrypt$ln=15,r=8,p=1$SALT$KEY`, or what kept it from being made. */
+/** Hashes a password with a new salt. @param done Receives `$scrypt$ln=15,r=8,p=1$SALT$KEY`, or an error. */
 export function hashPassword(password: Buffer, done: (error: Error | null, hash: string) => void): void {
   const salt = randomBytes(SALT_BYTES)
   derive(password, salt, KEY_BYTES, COST, (error, key) => done(error, error === null ? format(COST, salt, key) : ''))
 }
 
-/** Checks a password in constant time. @param done Gets false too for a hash that is none, or that cannot be made here. */
-export function checkPassword(password: Buffer, hash: string, done: (right: boolean) => void): void {
+/** Checks a password in constant time. @param done Also receives false if the hash is malformed or cannot be computed. */
+export function checkPassword(password: Buffer, hash: string, done: (matches: boolean) => void): void {
   if (isBcrypt(hash)) {
     checkBcrypt(password, hash, done)
     return
   }
-  const [, ln, r, p, salt, key] = KEPT.exec(hash) ?? []
+  const [, ln, r, p, salt, key] = SCRYPT_HASH.exec(hash) ?? []
   if (salt === undefined || key === undefined) {
     done(false)
     return
   }
-  const kept = Buffer.from(key, 'base64')
+  const expected = Buffer.from(key, 'base64')
   derive(
     password,
     Buffer.from(salt, 'base64'),
-    kept.length,
+    expected.length,
     { ln: Number(ln), r: Number(r), p: Number(p) },
-    (error, made) => {
-      done(error === null && timingSafeEqual(made, kept))
+    (error, derived) => {
+      done(error === null && timingSafeEqual(derived, expected))
     },
   )
 }

@@ -1,61 +1,59 @@
 /**
- * The patterns of a role, made ready for being asked about: every request of a user or a guest asks.
- *
- * Owns: what a pattern covers. Pure.
+ * Compiles a role's key patterns for fast matching, which every request of a user or guest needs. Pure.
  */
 import assert from 'node:assert'
 
-/** Patterns of keys. Null: never given; clients see the difference from an empty list. */
-export type Patterns = readonly string[] | null
+/** Key patterns. Null means that the list was never set, which clients can distinguish from an empty list. */
+export type KeyPatterns = readonly string[] | null
 
 const STAR = 42
 
-/** One list of patterns. Asking makes no strings, and takes about as long for thousands of patterns as for a few. */
+/** A compiled list of patterns. Matching allocates no strings, and takes about as long for thousands of patterns as for a few. */
 export class PatternSet {
-  /** Patterns that cover one key. */
+  /** Patterns that match exactly one key. */
   readonly #keys = new Set<string>()
   /**
-   * What keys that are covered begin with, sorted. Invariant: none of them begins with another one; so if any is the beginning of a
-   * key, it is the last that does not come after that key.
+   * The prefixes of the wildcard patterns, sorted. Invariant: no prefix starts with another. So the only prefix that can match a key is the
+   * last one that does not sort after the key.
    */
-  readonly #beginnings: readonly string[]
+  readonly #prefixes: readonly string[]
 
-  constructor(patterns: Patterns) {
-    const beginnings: string[] = []
+  constructor(patterns: KeyPatterns) {
+    const prefixes: string[] = []
     for (const pattern of patterns ?? []) {
-      if (pattern.charCodeAt(pattern.length - 1) === STAR) beginnings.push(pattern.slice(0, -1))
-      // An empty one covers nothing (etcd crashes on it).
+      if (pattern.charCodeAt(pattern.length - 1) === STAR) prefixes.push(pattern.slice(0, -1))
+      // An empty pattern matches nothing (etcd crashes on it).
       else if (pattern !== '') this.#keys.add(pattern)
     }
-    const least: string[] = []
-    for (const beginning of beginnings.sort()) {
-      const last = least.at(-1)
-      if (last === undefined || !beginning.startsWith(last)) least.push(beginning)
+    const minimal: string[] = []
+    for (const prefix of prefixes.sort()) {
+      const last = minimal.at(-1)
+      if (last === undefined || !prefix.startsWith(last)) minimal.push(prefix)
     }
-    this.#beginnings = least
+    this.#prefixes = minimal
   }
 
   /**
-   * Whether any pattern covers a key. One that ends in `*` covers what begins with the rest of it; a `*` elsewhere stands for itself;
-   * any other covers just that key.
+   * Whether any pattern matches a key. A pattern that ends in `*` matches by prefix, and a `*` elsewhere is literal. Any other pattern
+   * matches exactly.
    */
   covers(key: string): boolean {
-    // In this order, because a Set has V8 copy the key into its table of strings.
+    // Check prefixes first, because a Set lookup makes V8 copy the key into its string table.
     return this.coversBelow(key) || this.#keys.has(key)
   }
 
-  /** Whether a pattern covers a key with all that is below it: only one that ends in `*` can. */
+  /** Whether a pattern matches a key and everything below it. Only a pattern that ends in `*` can. */
   coversBelow(key: string): boolean {
-    const beginnings = this.#beginnings
+    const prefixes = this.#prefixes
     let low = 0
-    let high = beginnings.length
+    let high = prefixes.length
     while (low < high) {
       const middle = (low + high) >>> 1
-      const beginning = beginnings[middle]
-      assert(beginning !== undefined)
-      if (beginning <= key) low = middle + 1
+      const prefix = prefixes[middle]
+      assert(prefix !== undefined)
+      if (prefix <= key) low = middle + 1
       else high = middle
     }
-    return low > 0 && key.startsWith(beginnings[low - 1] as string)
+    return low > 0 && key.startsWith(prefixes[low - 1] as string)
   }
 }

@@ -1,20 +1,20 @@
 /**
- * Where users, roles and the flag come from.
+ * The interface for reading users, roles, tokens and the auth-enabled flag.
  *
- * Owns: the port that the store's view fills (store/tree/auth-table.ts), and that tests fill with a map.
+ * `store/tree/auth-table.ts` implements it on the store, and tests implement it with a map.
  */
 import type { AuthSection } from '../store/tree/auth-table.ts'
 
-/** Records of the reserved subtree, as this member knows them now. */
+/** This member's current records in the reserved auth subtree. */
 export interface AuthSource {
-  /** Whether requests are judged. */
+  /** Whether authentication is enabled. */
   readonly enabled: boolean
-  /** Moves whenever anything here changes; 0: nothing ever did. */
+  /** The store index of the last auth change, or 0 if there has been none. */
   readonly index: number
   get(section: AuthSection, name: string): string | undefined
   /** In no particular order. */
   names(section: AuthSection): readonly string[]
   count(section: AuthSection): number
-  /** Of all its records together. */
+  /** The total length of the section's records. */
   lengthOf(section: AuthSection): number
 }

@@ -1,31 +1,32 @@
 /**
- * Safe changes of users, roles and the flag, as sequences of `/v2/auth` requests. The tool and the console share them.
+ * Safe changes to users, roles and the auth-enabled flag, as sequences of `/v2/auth` requests. The CLI and the console share them.
  *
- * The routes keep etcd's behaviour: enabling opens all keys to guests, creating a user overwrites a password, and a deleted role stays in its
- * holders' records. These sequences avoid that on any server, including etcd and older members. They import nothing, since browsers run them.
+ * The routes keep etcd's behaviour: enabling opens all keys to guests, creating a user overwrites a password, and a deleted role stays in
+ * its holders' records. These sequences avoid that on any server, including etcd and older members. This file imports nothing, since
+ * browsers run it.
  */
 
 export interface AuthClient {
   /** @returns the JSON of the response. @throws for any status but 200 and 201. */
   request(method: 'GET' | 'PUT' | 'DELETE', path: AuthPath, body?: object, query?: string): Promise<unknown>
-  /** The HTTP status, if `request` has thrown this for a response. */
+  /** The HTTP status of an error that `request` threw for a response. */
   statusOf(error: unknown): number | undefined
 }
 
 export type AuthPath = readonly [section: 'users' | 'roles' | 'enable', name?: string]
 
-/** Go writes a list that was never given as null. */
-export type Rights = Readonly<Partial<Record<'read' | 'write', readonly string[] | null>>>
+/** Go encodes a list that was never set as null. */
+export type RolePermissions = Readonly<Partial<Record<'read' | 'write', readonly string[] | null>>>
 
-/** A member as `/muster/v1/cluster` shows it, or with less as `/v2/members` does. */
-export interface PeerPort {
+/** A member as listed by `/muster/v1/cluster` or, with fewer fields, by `/v2/members`. */
+export interface PeerPortInfo {
   readonly id: string
   readonly name: string
   readonly peerURLs?: readonly string[] | null
   readonly isPeerPortOpen?: boolean
 }
 
-/** Makes a PUT of a user fail instead of changing one that exists, or creating one that does not. etcd ignores them. */
+/** Query strings that make a PUT of a user fail instead of changing an existing user, or creating a missing one. etcd ignores them. */
 export const CREATE_ONLY = '?prevExist=false'
 export const UPDATE_ONLY = '?prevExist=true'
 
@@ -35,8 +36,8 @@ const IMPOSSIBLE_ROLE = 'no/role'
 const LOOPBACK_HOST = /^(?:localhost|127\.[\d.]+|\[::1\])$/
 
 /**
- * Asks by a change that is always refused. A GET could be stale, and gives 404 also for a user who holds a deleted role.
- * Afterwards the member has caught up, so its next GET is current too.
+ * Tests whether a user exists by sending a change that is always refused. A GET could be stale, and also returns 404 for a user who holds a
+ * deleted role. Afterwards the member has caught up, so the next GET is current too.
  */
 export async function userExists(client: AuthClient, user: string): Promise<boolean> {
   try {
@@ -49,10 +50,12 @@ export async function userExists(client: AuthClient, user: string): Promise<bool
   }
 }
 
-/** Undefined: there is no such role. */
-export async function rightsOf(client: AuthClient, role: string): Promise<Rights | undefined> {
+/** Returns undefined if there is no such role. */
+export async function rightsOf(client: AuthClient, role: string): Promise<RolePermissions | undefined> {
   try {
-    const found = (await client.request('GET', ['roles', role])) as { readonly permissions?: { readonly kv?: Rights } }
+    const found = (await client.request('GET', ['roles', role])) as {
+      readonly permissions?: { readonly kv?: RolePermissions }
+    }
     return found.permissions?.kv ?? {}
   } catch (error) {
     if (client.statusOf(error) === 404) return undefined
@@ -61,12 +64,16 @@ export async function rightsOf(client: AuthClient, role: string): Promise<Rights
 }
 
 /**
- * Creates a role that nobody holds. Users may still name a deleted role of that name, and are listed with it only once it exists again.
- * So it gets its rights last.
+ * Creates a role and makes sure that no user holds it. Users may still name a deleted role of that name, which shows in listings only once
+ * the role exists again. So the permissions are granted last.
  *
- * @returns the users from whom it was revoked.
+ * @returns the users from whom the role was revoked.
  */
-export async function createRole(client: AuthClient, role: string, rights: Rights = {}): Promise<readonly string[]> {
+export async function createRole(
+  client: AuthClient,
+  role: string,
+  rights: RolePermissions = {},
+): Promise<readonly string[]> {
   await client.request('PUT', ['roles', role], { role, permissions: { kv: { read: null, write: null } } })
   try {
     const holders = await revokeFromAll(client, role)
@@ -80,9 +87,9 @@ export async function createRole(client: AuthClient, role: string, rights: Right
   }
 }
 
-/** Deletes a role, so that it does not return to its holders whichever client creates it again. */
+/** Revokes a role from all users and deletes it, so that they do not regain it if any client recreates it. */
 export async function deleteRole(client: AuthClient, role: string): Promise<void> {
-  // For the member to catch up.
+  // This request makes the member catch up.
   await userExists(client, 'root')
   // The server refuses to delete a built-in role, which must then stay with its holders.
   const { roles } = (await client.request('GET', ['roles'])) as { readonly roles?: readonly { role: string }[] | null }
@@ -91,12 +98,12 @@ export async function deleteRole(client: AuthClient, role: string): Promise<void
 }
 
 /**
- * Call it before enabling authentication, after `userExists`. It takes access to all keys from guests. Narrower rights can only have been
- * granted on purpose, and stay.
+ * Revokes the guest role's access to all keys. Narrower rights can only have been granted on purpose, so they stay. Call this after
+ * `userExists` and before enabling authentication.
  *
- * @returns whether it has revoked anything.
+ * @returns whether anything was revoked.
  */
-export async function closeToGuests(client: AuthClient): Promise<boolean> {
+export async function revokeFullGuestAccess(client: AuthClient): Promise<boolean> {
   const role = 'guest'
   const rights = await rightsOf(client, role)
   const isOpen = rights !== undefined && coversAllKeys(rights)
@@ -107,12 +114,15 @@ export async function closeToGuests(client: AuthClient): Promise<boolean> {
   return isOpen
 }
 
-function coversAllKeys({ read, write }: Rights): boolean {
+function coversAllKeys({ read, write }: RolePermissions): boolean {
   return ALL_KEYS.some((pattern) => read?.includes(pattern) || write?.includes(pattern))
 }
 
-/** The names of the members at whose peer port a stranger can bypass every login. One that does not say is judged by its URLs. */
-export function membersWithOpenPeerPort(members: readonly PeerPort[]): readonly string[] {
+/**
+ * The names of the members whose peer port lets an unauthenticated client bypass authentication. If a member does not report this, its peer
+ * URLs decide.
+ */
+export function membersWithOpenPeerPort(members: readonly PeerPortInfo[]): readonly string[] {
   const isOpen = (url: string): boolean => url.startsWith('http:') && !LOOPBACK_HOST.test(new URL(url).hostname)
   return members
     .filter(({ isPeerPortOpen, peerURLs }) => isPeerPortOpen ?? peerURLs?.some(isOpen))

@@ -1,56 +1,54 @@
 /**
- * Users, roles and tokens: what a record holds, and reading them.
- *
- * Owns: the shapes, the names that mean something by themselves, records as text in the store, remembering what was read
- * until something changes. Leaves to others: what a user may (access), what a request makes of a record (users, roles).
+ * The stored records of users, roles and tokens: their types, the built-in roles, and a cache of parsed records.
  */
 import { BUILT_IN_ROLES } from '../api.ts'
 import type { AuthPut } from '../store/commands/command.ts'
 import type { AuthSection } from '../store/tree/auth-table.ts'
-import { PatternSet, type Patterns } from './patterns.ts'
+import { type KeyPatterns, PatternSet } from './patterns.ts'
 import type { AuthSource } from './ports.ts'
 
-/** The user that must exist before auth is enabled, and the role that may everything. */
+/** The user that must exist before auth is enabled, and the role that has all permissions. */
 export const ROOT = 'root'
 /** The role of requests without credentials. */
 export const GUEST = 'guest'
 
-/** What a role may, as JSON shows it. */
+/** A role's permissions, in their JSON form. */
 export interface Permissions {
-  readonly kv: { readonly read: Patterns; readonly write: Patterns }
+  readonly kv: { readonly read: KeyPatterns; readonly write: KeyPatterns }
 }
 
-/** A role, as JSON shows it. */
+/** A role, in its JSON form. */
 export interface Role {
   readonly role: string
   readonly permissions: Permissions
-  /** Empty ones that came with its creation: etcd keeps them, and shows them. */
+  /** Empty `grant` and `revoke` objects from the request that created the role. etcd stores and returns them. */
   readonly grant?: Permissions
   readonly revoke?: Permissions
 }
 
-/** What a role may, made ready for being asked about. */
-export interface Rules {
+/** A role's permissions, compiled for matching. */
+export interface CompiledPermissions {
   readonly read: PatternSet
   readonly write: PatternSet
 }
 
-/** A user. */
 export interface User {
   readonly user: string
-  /** As `password.ts` writes it; never shown. Empty: the user has no password, and logs in by token or certificate. */
+  /**
+   * The password hash from `password.ts`, never returned to clients. Empty if the user has no password and logs in by token or certificate.
+   */
   readonly hash: string
-  /** In the order given at creation, sorted once changed; may name roles that do not exist. Null: never given. */
+  /** In the order given at creation, and sorted after any change. May name roles that do not exist. Null if never set. */
   readonly roles: readonly string[] | null
 }
 
-/** A token. The store never has the token itself. */
+/** The record of a token. The token itself is never stored. */
 export interface Token {
   readonly id: string
   readonly user: string
   /** SHA-256, in hex. A token is random and long, so a slow hash would add nothing. */
   readonly hash: string
-  /** Wall times. */
+  /** Wall-clock times. */
   readonly createdMs: number
   readonly expiresMs?: number | undefined
   readonly note?: string | undefined
@@ -58,59 +56,59 @@ export interface Token {
 
 const SURROGATE = /[\ud800-\udfff]/
 
-const EVERYTHING: Permissions = { kv: { read: ['/*'], write: ['/*'] } }
+const FULL_ACCESS: Permissions = { kv: { read: ['/*'], write: ['/*'] } }
 
-/** Built in: cannot be made, changed or deleted. */
-const ROOT_ROLE: Role = { role: ROOT, permissions: EVERYTHING }
+/** The root role is built in, and cannot be created, changed or deleted. */
+const ROOT_ROLE: Role = { role: ROOT, permissions: FULL_ACCESS }
 const SERVICES = ['/services', '/services/*']
-/** Where `muster snapshot save` notes its time. */
-const SNAPSHOT_NOTE = ['/_muster_snapshot']
-/** The others that are built in. The v2 API does not list them, and a role of that name from an earlier release comes first. */
+/** The key in which `muster snapshot save` records its time. */
+const SNAPSHOT_TIME_KEY = ['/_muster_snapshot']
+/** The other built-in roles. The v2 API does not list them. A stored role of the same name from an earlier release takes precedence. */
 const BUILT_IN = new Map<string, Role>(
   [
-    { role: BUILT_IN_ROLES.backup, permissions: { kv: { read: SNAPSHOT_NOTE, write: SNAPSHOT_NOTE } } },
+    { role: BUILT_IN_ROLES.backup, permissions: { kv: { read: SNAPSHOT_TIME_KEY, write: SNAPSHOT_TIME_KEY } } },
     { role: BUILT_IN_ROLES.monitor, permissions: { kv: { read: SERVICES, write: [] } } },
     { role: BUILT_IN_ROLES.discovery, permissions: { kv: { read: [...SERVICES, '/skydns', '/skydns/*'], write: [] } } },
   ].map((role) => [role.role, role]),
 )
 const BUILT_IN_RULES = new Map([...BUILT_IN].map(([name, role]) => [name, rulesOf(role)]))
-/** What enabling makes of the guest role when there is none. */
-export const GUEST_ROLE: Role = { role: GUEST, permissions: EVERYTHING }
+/** The guest role that enabling authentication creates if there is none. */
+export const GUEST_ROLE: Role = { role: GUEST, permissions: FULL_ACCESS }
 
-/** The put that keeps a user. */
+/** The put that stores a user. */
 export function putUser(user: User): AuthPut {
   return { key: `users/${user.user}`, value: JSON.stringify(user) }
 }
 
-/** The put that keeps a role. */
+/** The put that stores a role. */
 export function putRole(role: Role): AuthPut {
   return { key: `roles/${role.role}`, value: JSON.stringify(role) }
 }
 
-/** The put that keeps a token. */
+/** The put that stores a token. */
 export function putToken(token: Token): AuthPut {
   return { key: `tokens/${token.id}`, value: JSON.stringify(token) }
 }
 
-/** By the bytes of their UTF-8, as etcd sorts names and patterns. A new array. */
+/** Returns a new array sorted by UTF-8 bytes, as etcd sorts names and patterns. */
 export function sortedNames(names: Iterable<string>): string[] {
   const sorted = [...names].sort()
-  // The order of UTF-16 is that of UTF-8 but for what takes two units.
+  // UTF-16 order equals UTF-8 order except for surrogate pairs.
   if (!sorted.some((name) => SURROGATE.test(name))) return sorted
   const keyed = sorted.map((name) => ({ name, bytes: Buffer.from(name) }))
   return keyed.sort((a, b) => Buffer.compare(a.bytes, b.bytes)).map(({ name }) => name)
 }
 
-/** Reads records, each once until something changes. */
+/** Parses records on demand, and caches them until any record changes. */
 export class AuthRecords {
   readonly #source: () => AuthSource
   #index = 0
   readonly #users = new Map<string, User | undefined>()
   readonly #roles = new Map<string, Role | undefined>()
-  readonly #rules = new Map<string, Rules | undefined>()
+  readonly #rules = new Map<string, CompiledPermissions | undefined>()
   readonly #tokens = new Map<string, Token | undefined>()
 
-  /** @param source What counts now; it may be another one after a snapshot was installed. */
+  /** @param source Returns the current source, which may be a different object after a snapshot is installed. */
   constructor(source: () => AuthSource) {
     this.#source = source
   }
@@ -119,12 +117,12 @@ export class AuthRecords {
     return this.#source().enabled
   }
 
-  /** Store index of the state that is shown. */
+  /** The store index of the last auth change. */
   get index(): number {
     return this.#source().index
   }
 
-  /** A user. The one named root always has the role root. */
+  /** The user named root always has the root role. */
   user(name: string): User | undefined {
     return this.#read(this.#users, 'users', name, readUser)
   }
@@ -148,8 +146,8 @@ export class AuthRecords {
       .flatMap((id) => this.token(id) ?? [])
   }
 
-  /** What a role other than root may. */
-  rules(name: string): Rules | undefined {
+  /** The compiled permissions of a role other than root. */
+  rules(name: string): CompiledPermissions | undefined {
     return this.#read(this.#rules, 'roles', name, readRules) ?? BUILT_IN_RULES.get(name)
   }
 
@@ -158,7 +156,7 @@ export class AuthRecords {
     return sortedNames(this.#source().names('users'))
   }
 
-  /** Sorted, the built-in one among them. */
+  /** Sorted, and including the built-in root role. */
   roleNames(): readonly string[] {
     return sortedNames([ROOT, ...this.#source().names('roles')])
   }
@@ -180,7 +178,7 @@ export class AuthRecords {
   }
 
   #read<T>(
-    seen: Map<string, T | undefined>,
+    cache: Map<string, T | undefined>,
     section: AuthSection,
     name: string,
     parse: (text: string) => T,
@@ -193,13 +191,13 @@ export class AuthRecords {
       this.#tokens.clear()
       this.#index = source.index
     }
-    const known = seen.get(name)
-    if (known !== undefined) return known
+    const cached = cache.get(name)
+    if (cached !== undefined) return cached
     const text = source.get(section, name)
-    // What does not exist is not remembered: anybody may ask for any name.
+    // Misses are not cached, because any client can request arbitrary names.
     if (text === undefined) return undefined
     const record = parse(text)
-    seen.set(name, record)
+    cache.set(name, record)
     return record
   }
 }
@@ -218,10 +216,10 @@ function readToken(text: string): Token {
   return JSON.parse(text) as Token
 }
 
-function readRules(text: string): Rules {
+function readRules(text: string): CompiledPermissions {
   return rulesOf(readRole(text))
 }
 
-function rulesOf({ permissions: { kv } }: Role): Rules {
+function rulesOf({ permissions: { kv } }: Role): CompiledPermissions {
   return { read: new PatternSet(kv.read), write: new PatternSet(kv.write) }
 }

@@ -1,13 +1,19 @@
 /**
- * What PUT and DELETE make of a role. Pure.
- *
- * Owns: what is refused with which status, in etcd's order of checks. Leaves to others: JSON, replication.
+ * Decides PUT and DELETE requests for a role, with etcd's statuses and order of checks. Pure.
  */
-import { change, type Decision, RECORDS_MAX, type Refused, refuse, refuseAnother, refuseLate } from './decision.ts'
-import type { Patterns } from './patterns.ts'
+import {
+  type AuthDecision,
+  type AuthRejection,
+  change,
+  RECORDS_MAX,
+  refuse,
+  refuseInStore,
+  refuseTooMany,
+} from './decision.ts'
+import type { KeyPatterns } from './patterns.ts'
 import { type AuthRecords, type Permissions, putRole, ROOT, type Role, sortedNames } from './records.ts'
 
-/** The body of a PUT, decoded. Undefined: not given. */
+/** The decoded body of a PUT. Omitted fields are undefined. */
 export interface RoleInput {
   readonly role: string
   readonly permissions: Permissions
@@ -15,8 +21,8 @@ export interface RoleInput {
   readonly revoke: Permissions | undefined
 }
 
-/** PUT `/v2/auth/roles/NAME`. @param name Of the URL. */
-export function decideRolePut(records: AuthRecords, name: string, input: RoleInput): Decision {
+/** PUT `/v2/auth/roles/NAME`. @param name The name in the URL. */
+export function decideRolePut(records: AuthRecords, name: string, input: RoleInput): AuthDecision {
   if (input.role !== name) return refuse(400, 'Role JSON name does not match the name in the URL')
   const creates = isEmpty(input.grant) && isEmpty(input.revoke)
   if (!creates && !isEmpty(input.permissions)) {
@@ -25,8 +31,8 @@ export function decideRolePut(records: AuthRecords, name: string, input: RoleInp
   if (records.isBuiltIn(name)) return refuseBuiltIn(name)
   const old = records.role(name)
   if (!creates) return old === undefined ? refuse(404, `auth: Role ${name} does not exist.`) : update(old, input)
-  if (old !== undefined) return refuseLate(409, `auth: Role ${name} already exists.`)
-  if (records.count('roles') >= RECORDS_MAX) return refuseAnother('roles')
+  if (old !== undefined) return refuseInStore(409, `auth: Role ${name} already exists.`)
+  if (records.count('roles') >= RECORDS_MAX) return refuseTooMany('roles')
   const role: Role = {
     role: name,
     permissions: input.permissions,
@@ -37,31 +43,31 @@ export function decideRolePut(records: AuthRecords, name: string, input: RoleInp
 }
 
 /** DELETE `/v2/auth/roles/NAME`. */
-export function decideRoleDelete(records: AuthRecords, name: string): Decision {
+export function decideRoleDelete(records: AuthRecords, name: string): AuthDecision {
   if (records.isBuiltIn(name)) return refuseBuiltIn(name)
-  if (records.role(name) === undefined) return refuseLate(404, `auth: Role ${name} doesn't exist.`)
+  if (records.role(name) === undefined) return refuseInStore(404, `auth: Role ${name} doesn't exist.`)
   return change(200, [{ key: `roles/${name}`, value: undefined }], undefined)
 }
 
-export function refuseBuiltIn(name: string): Refused {
+export function refuseBuiltIn(name: string): AuthRejection {
   return refuse(403, `auth: Cannot modify role ${name}: is ${name === ROOT ? 'root' : 'a built-in'} role.`)
 }
 
-/** All grants, then all revokes, or none. */
-function update(old: Role, input: RoleInput): Decision {
+/** Applies all grants and then all revokes, atomically. */
+function update(old: Role, input: RoleInput): AuthDecision {
   let { read, write } = old.permissions.kv
   if (input.grant !== undefined) {
     const { kv } = input.grant
-    const readers = granted(read, kv.read)
+    const readers = grantPatterns(read, kv.read)
     if (typeof readers === 'string') return refuse(409, `auth: Granting duplicate read permission ${readers}`)
-    const writers = granted(write, kv.write)
+    const writers = grantPatterns(write, kv.write)
     if (typeof writers === 'string') return refuse(409, `auth: Granting duplicate write permission ${writers}`)
     read = readers
     write = writers
   }
   if (input.revoke !== undefined) {
-    read = revoked(read, input.revoke.kv.read)
-    write = revoked(write, input.revoke.kv.write)
+    read = revokePatterns(read, input.revoke.kv.read)
+    write = revokePatterns(write, input.revoke.kv.write)
   }
   const role: Role = { role: old.role, permissions: { kv: { read, write } } }
   if (JSON.stringify(role) === JSON.stringify(old)) {
@@ -70,20 +76,20 @@ function update(old: Role, input: RoleInput): Decision {
   return change(200, [putRole(role)], { role })
 }
 
-/** The list with more in it, sorted; or the pattern that it holds already. */
-function granted(list: Patterns, more: Patterns): readonly string[] | string {
+/** Returns the sorted list with the patterns added, or the first pattern that is already in the list. */
+function grantPatterns(list: KeyPatterns, added: KeyPatterns): readonly string[] | string {
   const patterns = new Set(list)
-  for (const pattern of more ?? []) {
+  for (const pattern of added ?? []) {
     if (patterns.has(pattern)) return pattern
     patterns.add(pattern)
   }
   return sortedNames(patterns)
 }
 
-/** The list with less in it, sorted. What it does not hold cannot be taken, and that is all right. */
-function revoked(list: Patterns, less: Patterns): readonly string[] {
+/** Returns the sorted list with the patterns removed. Patterns that are not in the list are ignored. */
+function revokePatterns(list: KeyPatterns, removed: KeyPatterns): readonly string[] {
   const patterns = new Set(list)
-  for (const pattern of less ?? []) patterns.delete(pattern)
+  for (const pattern of removed ?? []) patterns.delete(pattern)
   return sortedNames(patterns)
 }
 

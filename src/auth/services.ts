@@ -1,15 +1,15 @@
-/** Keeps the roles of services apart. They cover whole directories, so `shop` would include `shop/admin`. Pure. */
-import { type Refused, refuse } from './decision.ts'
-import type { Patterns } from './patterns.ts'
+/** Refuses nested service roles. A service's role covers its whole directory, so `shop` would include `shop/admin`. Pure. */
+import { type AuthRejection, refuse } from './decision.ts'
+import type { KeyPatterns } from './patterns.ts'
 
 export interface RoleAfterChange {
   readonly role: string
-  readonly write: Patterns
+  readonly write: KeyPatterns
   readonly isNew: boolean
 }
 
-/** Services that overlap already stay as they are, or no other change of access could be made. */
-export function refuseNestedServices(roles: readonly RoleAfterChange[]): Refused | undefined {
+/** Existing overlaps are tolerated, because they would otherwise block every other access change. */
+export function refuseNestedServices(roles: readonly RoleAfterChange[]): AuthRejection | undefined {
   const isNewByName = new Map(roles.flatMap((role) => namesOf(role).map((name) => [name, role.isNew] as const)))
   for (const [inner, isNew] of isNewByName) {
     for (const { index } of inner.matchAll(/\//g)) {
@@ -24,7 +24,7 @@ export function refuseNestedServices(roles: readonly RoleAfterChange[]): Refused
   return undefined
 }
 
-/** The role `service:a.b` stands for the service `a.b` or `a/b`. Its directory tells which. */
+/** The role `service:a.b` belongs to the service `a.b` or `a/b`. The role's write patterns show which. */
 function namesOf({ role, write }: RoleAfterChange): readonly string[] {
   return (write ?? [])
     .map((pattern) => pattern.replace(/^\/services\//, ''))

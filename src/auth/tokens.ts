@@ -1,52 +1,55 @@
 /**
- * Tokens: finding one in a header, whom it stands for, and what adding and revoking come to.
+ * Extracts tokens from headers, verifies them, and decides requests to add and revoke them.
  *
- * Owns: the bounds, and that no token outlives its user. Leaves to others: the text (token-text), replication (administration).
+ * The number of tokens is limited, and no token outlives its user.
  */
 import { TOKEN_PATTERN } from '../api.ts'
 import type { AuthPut } from '../store/commands/command.ts'
 import { parseBasic } from './basic.ts'
-import { change, type Decision, refuse } from './decision.ts'
+import { type AuthDecision, change, refuse } from './decision.ts'
 import { type AuthRecords, putToken, ROOT, type Token } from './records.ts'
-import { hashOf, idOf } from './token-text.ts'
+import { hashToken, tokenIdOf } from './token-text.ts'
 
-/** With so many, the next one takes the place of all that have expired. If none has, it is refused. */
+/** At this limit, adding a token deletes all expired tokens. If none has expired, the new token is refused. */
 export const TOKENS_MAX = 50_000
 
 const BEARER = /^bearer /i
-/** Of `Basic` with a colon and a token. Most logins with a password are shorter, and need not be decoded. */
+/** The length of a Basic header with an empty user name and a token. Most password logins are shorter, and need not be decoded. */
 const BASIC_CHARS_MIN = 82
 
-/** A token that a request brings. It may be unknown. */
-export interface Claim {
+/** A token that a request presents, not yet verified. */
+export interface PresentedToken {
   readonly id: string
   readonly hash: string
-  /** The name beside it in a Basic login; empty where there is none. */
+  /** The user name of a Basic login, or empty if there is none. */
   readonly user: string
 }
 
-/** @param header `Authorization`. Undefined: it holds no token. */
-export function claimIn(header: string): Claim | undefined {
-  if (BEARER.test(header)) return claimOf(header.slice('bearer '.length), '')
+/** Returns undefined if the header contains no token. @param header The value of `Authorization`. */
+export function parseTokenHeader(header: string): PresentedToken | undefined {
+  if (BEARER.test(header)) return parseToken(header.slice('bearer '.length), '')
   const login = header.length < BASIC_CHARS_MIN ? undefined : parseBasic(header)
-  return login && claimOf(login.password.toString('latin1'), login.user)
+  return login && parseToken(login.password.toString('latin1'), login.user)
 }
 
-function claimOf(text: string, user: string): Claim | undefined {
+function parseToken(text: string, user: string): PresentedToken | undefined {
   if (!TOKEN_PATTERN.test(text)) return undefined
-  const hash = hashOf(text)
-  return { id: idOf(hash), hash, user }
+  const hash = hashToken(text)
+  return { id: tokenIdOf(hash), hash, user }
 }
 
-/** The token, or why it does not count. Hashes need no comparison in constant time: knowing one does not lead to its token. */
-export function tokenOf(
+/**
+ * Returns the token's record, or the reason why the token is invalid. No constant-time comparison is needed, since a hash does not reveal
+ * its token.
+ */
+export function verifyToken(
   records: AuthRecords,
-  claim: Claim,
+  presented: PresentedToken,
   nowMs: number,
 ): Token | 'unknown' | 'expired' | 'of another user' {
-  const token = records.token(claim.id)
-  if (token?.hash !== claim.hash) return 'unknown'
-  if (claim.user !== '' && claim.user !== token.user) return 'of another user'
+  const token = records.token(presented.id)
+  if (token?.hash !== presented.hash) return 'unknown'
+  if (presented.user !== '' && presented.user !== token.user) return 'of another user'
   return hasExpired(token, nowMs) ? 'expired' : token
 }
 
@@ -54,34 +57,34 @@ export function hasExpired({ expiresMs }: Token, nowMs: number): boolean {
   return expiresMs !== undefined && expiresMs <= nowMs
 }
 
-export function decideTokenAdd(records: AuthRecords, token: Token): Decision {
+export function decideTokenAdd(records: AuthRecords, token: Token): AuthDecision {
   if (records.user(token.user) === undefined) return refuse(404, `there is no user "${token.user}": add it first`)
   if (records.token(token.id) !== undefined) return refuse(409, 'another token has the same id: try again')
   if (records.count('tokens') < TOKENS_MAX) return change(201, [putToken(token)], undefined)
   const expired = records.tokens().filter((old) => hasExpired(old, token.createdMs))
   if (expired.length === 0) return refuse(403, `there are ${TOKENS_MAX} tokens, which is the limit: revoke some`)
-  return change(201, [...expired.map(revoking), putToken(token)], undefined)
+  return change(201, [...expired.map(deleteTokenPut), putToken(token)], undefined)
 }
 
-export function decideTokenRevoke(records: AuthRecords, id: string, nowMs: number): Decision {
+export function decideTokenRevoke(records: AuthRecords, id: string, nowMs: number): AuthDecision {
   const token = records.token(id)
   if (token === undefined) return refuse(404, 'there is no token with this id')
   const isUsable = (one: Token): boolean => one.user === ROOT && !hasExpired(one, nowMs)
   if (isUsable(token) && records.user(ROOT)?.hash === '' && records.tokens().filter(isUsable).length === 1) {
     return refuse(409, 'this is the only way for root to log in: add another token for root first')
   }
-  return change(200, [revoking(token)], undefined)
+  return change(200, [deleteTokenPut(token)], undefined)
 }
 
-/** For users that are removed. Otherwise a later user of the same name would inherit their tokens. */
-export function revokingAll(records: AuthRecords, users: ReadonlySet<string>): readonly AuthPut[] {
+/** The puts that revoke all tokens of deleted users. Otherwise a later user of the same name would inherit the tokens. */
+export function revokeTokensOf(records: AuthRecords, users: ReadonlySet<string>): readonly AuthPut[] {
   if (users.size === 0) return []
   return records
     .tokens()
     .filter(({ user }) => users.has(user))
-    .map(revoking)
+    .map(deleteTokenPut)
 }
 
-function revoking({ id }: Token): AuthPut {
+function deleteTokenPut({ id }: Token): AuthPut {
   return { key: `tokens/${id}`, value: undefined }
 }

@@ -1,14 +1,12 @@
 /**
- * What PUT and DELETE make of a user. Pure.
- *
- * Owns: what is refused with which status, in etcd's order of checks. Leaves to others: JSON, hashing, replication.
+ * Decides PUT and DELETE requests for a user, with etcd's statuses and order of checks. Pure.
  */
 import { TOKEN_PATTERN } from '../api.ts'
-import { change, type Decision, RECORDS_MAX, refuse, refuseAnother, refuseLate } from './decision.ts'
+import { type AuthDecision, change, RECORDS_MAX, refuse, refuseInStore, refuseTooMany } from './decision.ts'
 import { type AuthRecords, putUser, ROOT, sortedNames, type User } from './records.ts'
-import { revokingAll } from './tokens.ts'
+import { revokeTokensOf } from './tokens.ts'
 
-/** The body of a PUT, decoded. Null lists were not given. */
+/** The decoded body of a PUT. Omitted lists are null. */
 export interface UserInput {
   readonly user: string
   readonly password: string
@@ -20,9 +18,9 @@ export interface UserInput {
 /**
  * PUT `/v2/auth/users/NAME`.
  *
- * @param name Of the URL.
- * @param hash Of the password that the body holds. Any other text serves as well to learn whether there is a change.
- * @param prevExist muster's addition: whether the user has to exist, or must not.
+ * @param name The name in the URL.
+ * @param hash The hash of the password in the body. Any placeholder will do to find out whether there is a change.
+ * @param prevExist A muster extension: whether the user must exist, or must not exist.
  */
 export function decideUserPut(
   records: AuthRecords,
@@ -30,39 +28,43 @@ export function decideUserPut(
   input: UserInput,
   hash: string,
   prevExist?: boolean,
-): Decision {
+): AuthDecision {
   if (input.user !== name) return refuse(400, 'User JSON name does not match the name in the URL')
   if (TOKEN_PATTERN.test(input.password)) return refuse(400, 'auth: A token cannot be set as a password')
-  const grants = isGiven(input.grant) || isGiven(input.revoke)
-  if (grants && isGiven(input.roles)) return refuse(400, 'User JSON contains both roles and grant/revoke')
+  const grants = isNonEmpty(input.grant) || isNonEmpty(input.revoke)
+  if (grants && isNonEmpty(input.roles)) return refuse(400, 'User JSON contains both roles and grant/revoke')
   const old = records.user(name)
   if (prevExist === false && old !== undefined) return refuse(409, `auth: User ${name} already exists.`)
   if (prevExist === true && old === undefined) return refuse(404, `auth: User ${name} does not exist.`)
-  if (!grants && (isGiven(input.roles) || old === undefined)) return create(records, input, hash, old)
+  if (!grants && (isNonEmpty(input.roles) || old === undefined)) return create(records, input, hash, old)
   return old === undefined ? refuse(404, `auth: User ${name} does not exist.`) : update(old, input, hash)
 }
 
 /** DELETE `/v2/auth/users/NAME`. */
-export function decideUserDelete(records: AuthRecords, name: string): Decision {
+export function decideUserDelete(records: AuthRecords, name: string): AuthDecision {
   if (records.enabled && name === ROOT) return refuse(403, 'auth: Cannot delete root user while auth is enabled.')
-  if (records.user(name) === undefined) return refuseLate(404, `auth: User ${name} does not exist`)
-  return change(200, [{ key: `users/${name}`, value: undefined }, ...revokingAll(records, new Set([name]))], undefined)
+  if (records.user(name) === undefined) return refuseInStore(404, `auth: User ${name} does not exist`)
+  return change(
+    200,
+    [{ key: `users/${name}`, value: undefined }, ...revokeTokensOf(records, new Set([name]))],
+    undefined,
+  )
 }
 
-function create(records: AuthRecords, input: UserInput, hash: string, old: User | undefined): Decision {
+function create(records: AuthRecords, input: UserInput, hash: string, old: User | undefined): AuthDecision {
   const { user: name, password } = input
   if (password === '') return refuse(400, `auth: Cannot create user ${name} with an empty password`)
-  if (old !== undefined) return refuseLate(409, `auth: User ${name} already exists.`)
-  if (records.count('users') >= RECORDS_MAX) return refuseAnother('users')
+  if (old !== undefined) return refuseInStore(409, `auth: User ${name} already exists.`)
+  if (records.count('users') >= RECORDS_MAX) return refuseTooMany('users')
   const given = input.roles ?? null
   const roles = name === ROOT && given?.includes(ROOT) !== true ? [...(given ?? []), ROOT] : given
   const user: User = { user: name, hash, roles }
-  // Whoever names roles must mean a new user, and is told that it is there; whoever does not is told that it is new.
-  return change(isGiven(given) ? 200 : 201, [putUser(user)], { user })
+  // As in etcd, a new user gets status 200 if the request lists roles, and 201 otherwise.
+  return change(isNonEmpty(given) ? 200 : 201, [putUser(user)], { user })
 }
 
-/** All grants, then all revokes, or none. */
-function update(old: User, input: UserInput, hash: string): Decision {
+/** Applies all grants and then all revokes, atomically. */
+function update(old: User, input: UserInput, hash: string): AuthDecision {
   const roles = new Set(old.roles)
   for (const role of input.grant ?? []) {
     if (roles.has(role)) return refuse(409, `auth: Granting duplicate role ${role} for user ${old.user}`)
@@ -78,11 +80,11 @@ function update(old: User, input: UserInput, hash: string): Decision {
   return change(200, [putUser(user)], { user })
 }
 
-function isGiven(list: readonly string[] | null): boolean {
+function isNonEmpty(list: readonly string[] | null): boolean {
   return list !== null && list.length > 0
 }
 
-/** Null is another list than an empty one, and order counts. */
+/** Null differs from an empty list, and order matters. */
 function isSame(a: readonly string[] | null, b: readonly string[] | null): boolean {
   if (a === null || b === null) return a === b
   return a.length === b.length && a.every((name, at) => name === b[at])

@@ -2,14 +2,14 @@
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { isRoot, mayGuest, mayUser } from '../../src/auth/access.ts'
+import { guestMayAccess, isRoot, userMayAccess } from '../../src/auth/access.ts'
 import { AuthRig, rights } from '../support/auth-rig.ts'
 import { cases } from '../support/search.ts'
 
 describe('a user', () => {
   function ask(rig: AuthRig, name: string, key: string, write = false, recursive = false): boolean {
     const user = rig.records.user(name)
-    return user !== undefined && mayUser(rig.records, user, { key, write, recursive })
+    return user !== undefined && userMayAccess(rig.records, user, { key, write, recursive })
   }
 
   test('may what any of its roles allows, reading and writing apart', () => {
@@ -34,7 +34,7 @@ describe('a user', () => {
     rig.role('guest', rights(['/*'], ['/*']))
     rig.user('u', [])
     expect(ask(rig, 'u', '/a')).toBe(false)
-    expect(mayGuest(rig.records, { key: '/a', write: true, recursive: false })).toBe(true)
+    expect(guestMayAccess(rig.records, { key: '/a', write: true, recursive: false })).toBe(true)
   })
 
   test('may recurse only where a prefix allows it, whatever the method', () => {
@@ -68,12 +68,12 @@ describe('a guest', () => {
   test('may recurse on an exact pattern', () => {
     const rig = new AuthRig()
     rig.role('guest', rights(['/gx']))
-    expect(mayGuest(rig.records, question)).toBe(true)
-    expect(mayGuest(rig.records, { ...question, write: true })).toBe(false)
+    expect(guestMayAccess(rig.records, question)).toBe(true)
+    expect(guestMayAccess(rig.records, { ...question, write: true })).toBe(false)
   })
 
   test('may nothing when there is no such role', () => {
-    expect(mayGuest(new AuthRig().records, question)).toBe(false)
+    expect(guestMayAccess(new AuthRig().records, question)).toBe(false)
   })
 })
 
@@ -114,8 +114,8 @@ test('any user with any roles may exactly what the rules, written down another w
         const list = (name: string) => made.get(name)?.[write ? 'write' : 'read'] ?? []
         const user = rig.records.user('u')
         const expected = (names ?? []).some((name) => name === 'root' || naive(list(name), key, recursive))
-        expect(user !== undefined && mayUser(rig.records, user, { key, write, recursive })).toBe(expected)
-        expect(mayGuest(rig.records, { key, write, recursive })).toBe(naive(list('guest'), key, false))
+        expect(user !== undefined && userMayAccess(rig.records, user, { key, write, recursive })).toBe(expected)
+        expect(guestMayAccess(rig.records, { key, write, recursive })).toBe(naive(list('guest'), key, false))
       },
     ),
     { numRuns: cases(300) },

@@ -1,6 +1,6 @@
 /** Making a change: true state, one hash, again when somebody else was faster. */
 import { expect, test } from 'vitest'
-import { Administration, CHANGES_WAITING_MAX, type Ended, TRIES_MAX } from '../../src/auth/administration.ts'
+import { Administration, type AuthChangeResult, CHANGES_WAITING_MAX, TRIES_MAX } from '../../src/auth/administration.ts'
 import { decideUserDelete, decideUserPut } from '../../src/auth/users.ts'
 import type { AuthCommand } from '../../src/store/commands/command.ts'
 import { AuthRig, userInput } from '../support/auth-rig.ts'
@@ -24,7 +24,7 @@ function makeRig() {
     },
   }
   const administration = new Administration(auth.records, member)
-  const end = (ended: Ended) => {
+  const end = (ended: AuthChangeResult) => {
     ends.push(
       typeof ended === 'string'
         ? ended

@@ -1,6 +1,6 @@
 /** Turning auth on and off. */
 import { expect, test } from 'vitest'
-import { decideDisable, decideEnable } from '../../src/auth/flag.ts'
+import { decideDisable, decideEnable } from '../../src/auth/enable.ts'
 import { AuthRig, rights } from '../support/auth-rig.ts'
 
 test('auth needs a user root, and makes the role guest in the same step', () => {

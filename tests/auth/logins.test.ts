@@ -1,7 +1,7 @@
 /** From a header to a user: hashed once, remembered while it holds. */
 import { describe, expect, test } from 'vitest'
-import { LOGIN_LIMITS, type Login, type LoginLimits, Logins } from '../../src/auth/logins.ts'
-import { DECOY_HASH } from '../../src/auth/password.ts'
+import { LOGIN_LIMITS, type LoginLimits, type LoginResult, Logins } from '../../src/auth/logins.ts'
+import { DUMMY_HASH } from '../../src/auth/password.ts'
 import { AuthRig } from '../support/auth-rig.ts'
 
 const header = (user: string, password: string) => `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`
@@ -30,7 +30,7 @@ function makeRig(limits: Partial<LoginLimits> = {}) {
     checks,
     find: (text: string, address = 'x', isGone = () => false) => {
       const at = answers.push(undefined) - 1
-      logins.find(text, address, isGone, (login: Login) => {
+      logins.find(text, address, isGone, (login: LoginResult) => {
         answers[at] = typeof login === 'string' ? login : login.user
       })
     },
@@ -56,7 +56,7 @@ test('a wrong password is hashed each time, and an unknown user costs as much', 
     expect(settle()).toHaveLength(1)
   }
   find(header('nobody', 'x'))
-  expect(settle()).toEqual([DECOY_HASH])
+  expect(settle()).toEqual([DUMMY_HASH])
   expect(answers).toEqual(['wrong', 'wrong', 'wrong', 'wrong'])
 })
 
@@ -73,7 +73,7 @@ test('a user without a password is refused as slowly as any', () => {
   const { auth, answers, settle, find } = makeRig()
   auth.user('al', [], '')
   find(header('al', ''))
-  expect([settle(), answers]).toEqual([[DECOY_HASH], ['wrong']])
+  expect([settle(), answers]).toEqual([[DUMMY_HASH], ['wrong']])
 })
 
 test('what is no login is refused without hashing', () => {
@@ -103,7 +103,7 @@ describe('what is remembered', () => {
     settle()
     auth.put({ key: 'users/al', value: undefined })
     find(header('al', 'al'))
-    expect(settle()).toEqual([DECOY_HASH])
+    expect(settle()).toEqual([DUMMY_HASH])
     expect(answers).toEqual(['al', 'wrong'])
   })
 
@@ -134,7 +134,7 @@ describe('what is remembered', () => {
     for (const spelling of ['BASIC', 'basic']) spellings.push(text.replace('Basic', spelling))
     for (const spelling of spellings) find(spelling)
     expect(settle()).toEqual([])
-    expect([answers, logins.rememberedCount]).toEqual([Array(5).fill('ab'), 1])
+    expect([answers, logins.cachedCount]).toEqual([Array(5).fill('ab'), 1])
   })
 
   test('tells a colon in the password from the one behind the name', () => {
@@ -148,13 +148,13 @@ describe('what is remembered', () => {
   })
 
   test('is bounded: the oldest is forgotten', () => {
-    const { auth, logins, settle, find } = makeRig({ rememberedMax: 2 })
+    const { auth, logins, settle, find } = makeRig({ cachedMax: 2 })
     for (const name of ['a', 'b', 'c']) {
       auth.user(name)
       find(header(name, name))
       settle()
     }
-    expect(logins.rememberedCount).toBe(2)
+    expect(logins.cachedCount).toBe(2)
     find(header('c', 'c'))
     find(header('b', 'b'))
     expect(settle()).toEqual([])

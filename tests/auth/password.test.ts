@@ -1,7 +1,7 @@
 /** Passwords and their hashes. */
 import { scryptSync } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { checkPassword, DECOY_HASH, hashPassword } from '../../src/auth/password.ts'
+import { checkPassword, DUMMY_HASH, hashPassword } from '../../src/auth/password.ts'
 import { putUser } from '../../src/auth/records.ts'
 import { useRealHashes } from '../support/hashes.ts'
 
@@ -52,8 +52,8 @@ test.each([
 })
 
 test('nobody has the password of the decoy, which costs as much as a true one', async () => {
-  expect(await check('', DECOY_HASH)).toBe(false)
-  expect(DECOY_HASH.split('$', 3)).toEqual((await hash('x')).split('$', 3))
+  expect(await check('', DUMMY_HASH)).toBe(false)
+  expect(DUMMY_HASH.split('$', 3)).toEqual((await hash('x')).split('$', 3))
 })
 
 test('a user is kept without the password', async () => {

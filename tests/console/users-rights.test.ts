@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Role, reasonOfGuest, reasonOfUser } from '../../console/pages/users/rights.ts'
-import { mayGuest, mayUser } from '../../src/auth/access.ts'
+import { guestMayAccess, userMayAccess } from '../../src/auth/access.ts'
 import { AuthRecords, GUEST, ROOT } from '../../src/auth/records.ts'
 
 const path = fc.stringMatching(/^(\/[ab]{1,2}){0,3}\/?$/)
@@ -35,9 +35,9 @@ test('the reason that is named is there exactly when the member allows it', () =
       }))
       const user = { user: 'al', hash: '', roles: book.map((each) => each.role) }
       const reason = reasonOfUser(book, asked)
-      expect(reason !== undefined).toBe(mayUser(records, user, asked))
+      expect(reason !== undefined).toBe(userMayAccess(records, user, asked))
       const guest = book.find((each) => each.role === GUEST)
-      expect(reasonOfGuest(guest, asked) !== undefined).toBe(mayGuest(records, asked))
+      expect(reasonOfGuest(guest, asked) !== undefined).toBe(guestMayAccess(records, asked))
       seen[reason === undefined ? 'refused' : 'allowed'] += 1
     }),
     { numRuns: 5000 },

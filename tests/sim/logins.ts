@@ -5,7 +5,7 @@
  */
 import type { Socket } from 'node:net'
 import { putRole, putToken, putUser } from '../../src/auth/records.ts'
-import { hashOf, idOf } from '../../src/auth/token-text.ts'
+import { hashToken, tokenIdOf } from '../../src/auth/token-text.ts'
 import { Guard, type GuardOptions } from '../../src/http/access/guard.ts'
 import { HTTP_LIMITS } from '../../src/http/limits.ts'
 import type { Replica } from '../../src/replica/replica.ts'
@@ -93,11 +93,11 @@ export class SimLogins {
     this.#count += 1
     const name = `u${this.#count}`
     const text = `muster_${`${this.#count}`.padStart(48, '0')}`
-    const hash = hashOf(text)
+    const hash = hashToken(text)
     const role = (keys: readonly string[]): AuthPut =>
       putRole({ role: name, permissions: { kv: { read: keys, write: keys } } })
     const user = (roles: readonly string[]): AuthPut => putUser({ user: name, hash: '', roles })
-    const puts = [role([KEY]), user([name]), putToken({ id: idOf(hash), user: name, hash, createdMs: 0 })]
+    const puts = [role([KEY]), user([name]), putToken({ id: tokenIdOf(hash), user: name, hash, createdMs: 0 })]
     const revocations = [role([]), user([]), ...puts.map(({ key }) => ({ key, value: undefined }))]
     return {
       login: { name, authorization: `Bearer ${text}`, isBeingRevoked: false, revokedAt: undefined, revocations },

@@ -3,7 +3,7 @@
  *
  * Owns: short forms of records, and carrying decisions out at once. Asserts nothing.
  */
-import type { Decision } from '../../src/auth/decision.ts'
+import type { AuthDecision } from '../../src/auth/decision.ts'
 import { AuthRecords, type Permissions, putRole, putUser } from '../../src/auth/records.ts'
 import type { RoleInput } from '../../src/auth/roles.ts'
 import type { UserInput } from '../../src/auth/users.ts'
@@ -48,7 +48,7 @@ export class AuthRig {
   }
 
   /** Carries a decision out, if it is a change. What it was: `STATUS MESSAGE`, or the status alone. */
-  do(decision: Decision): string {
+  do(decision: AuthDecision): string {
     if (decision.kind === 'refused') return `${decision.status} ${decision.message}`
     this.put(...decision.puts)
     return `${decision.status}`

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { hashOf } from '../../../src/auth/token-text.ts'
+import { hashToken } from '../../../src/auth/token-text.ts'
 import { connectionText, readConnection } from '../../../src/client/transport/connection-file.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
 import type { RootToken } from '../../../src/server/config/member-folder.ts'
@@ -92,7 +92,7 @@ export class AdminFolder {
     await changes.write()
     const record = {
       clusterToken: randomUUID(),
-      rootTokenHash: hashOf(token),
+      rootTokenHash: hashToken(token),
       rootTokenSinceMs: Date.now(),
       seats,
       endpoints: seats.map(clientUrlOf),
@@ -146,8 +146,8 @@ export class AdminFolder {
     const file = this.file(CONNECTION_FILE)
     const token = existsSync(file) ? readConnection(file).token : undefined
     // Only a running cluster hands out another token.
-    if (token !== undefined && hashOf(token) !== this.record.rootTokenHash)
-      this.note({ rootTokenHash: hashOf(token), rootTokenSinceMs: Date.now(), isFounded: true })
+    if (token !== undefined && hashToken(token) !== this.record.rootTokenHash)
+      this.note({ rootTokenHash: hashToken(token), rootTokenSinceMs: Date.now(), isFounded: true })
     return { hash: this.record.rootTokenHash, sinceMs: this.record.rootTokenSinceMs ?? 0 }
   }
 

@@ -4,7 +4,7 @@
  * Owns: which answers are an error, and their sentences. Leaves to others: the way to a server (cluster).
  */
 import type { Command } from 'commander'
-import { type AuthClient, type AuthPath, type PeerPort, UPDATE_ONLY } from '../../../src/auth/procedures.ts'
+import { type AuthClient, type AuthPath, type PeerPortInfo, UPDATE_ONLY } from '../../../src/auth/procedures.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { messageIn } from '../cluster/members.ts'
 import { Cluster, parseJson, type Question } from '../etcdctl/cluster.ts'
@@ -57,12 +57,12 @@ export class AuthApi implements AuthClient {
     await this.#ask({ method: 'PUT', target, body: JSON.stringify(body), json: true }, made)
   }
 
-  async peerPorts(): Promise<readonly PeerPort[]> {
+  async peerPorts(): Promise<readonly PeerPortInfo[]> {
     const { status, text } = await this.#cluster.ask({ method: 'GET', target: '/muster/v1/cluster' })
     // etcd has no such route.
     if (status === 404) return this.#cluster.members()
     if (status !== 200) throw new RequestRefused(status, messageIn(text))
-    return (parseJson(text) as { readonly members: readonly PeerPort[] }).members
+    return (parseJson(text) as { readonly members: readonly PeerPortInfo[] }).members
   }
 
   /** False, and nothing is done: whoever is logged in is somebody else, or the server does not say. @throws CommandFailed. */

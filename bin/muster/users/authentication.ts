@@ -1,6 +1,6 @@
 /** `muster auth`: enables and disables authentication. Unlike etcdctl, it enables it only with the cluster closed to strangers. */
 import type { Command } from 'commander'
-import { closeToGuests, membersWithOpenPeerPort, rightsOf, userExists } from '../../../src/auth/procedures.ts'
+import { membersWithOpenPeerPort, revokeFullGuestAccess, rightsOf, userExists } from '../../../src/auth/procedures.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { hint } from '../cli/hints.ts'
 import { printLine } from '../cli/output.ts'
@@ -43,7 +43,7 @@ async function enable(made: Command): Promise<void> {
   const { enabled } = (await api.request('GET', ['enable'])) as { readonly enabled?: boolean }
   if (enabled === true) throw new CommandFailed(STATUS.wrong, 'auth: already enabled')
   if (!allowOpenPeerPort) await refuseOpenPeerPorts(api)
-  const hasRevoked = !keepGuestAccess && (await closeToGuests(api))
+  const hasRevoked = !keepGuestAccess && (await revokeFullGuestAccess(api))
   if (hasRevoked) hint('the role guest has lost its access to all keys; --keep-guest-access would have kept it')
   // Read first: afterwards only root may read a role.
   const { read, write } = (await rightsOf(api, 'guest')) ?? (keepGuestAccess ? { read: ['/*'], write: ['/*'] } : {})

@@ -9,7 +9,7 @@ import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
-import { REQUEST_FILE, requestText } from '../../../src/auth/lost-password.ts'
+import { formatResetRequest, REQUEST_FILE } from '../../../src/auth/lost-password.ts'
 import { pause } from '../../../src/platform/backoff.ts'
 import { messageOf } from '../../../src/platform/coded-error.ts'
 import { replaceFile } from '../../../src/platform/replace-file.ts'
@@ -33,7 +33,7 @@ export async function replaceLostPassword(user: string, directory: string): Prom
   if (password === '') throw new CommandFailed(STATUS.wrong, 'The password is empty: nothing was changed')
   const file = join(directory, REQUEST_FILE)
   try {
-    await writeFor(directory, file, await requestText(password, Date.now()))
+    await writeFor(directory, file, await formatResetRequest(password, Date.now()))
   } catch (error) {
     const why = messageOf(error)
     throw new CommandFailed(STATUS.wrong, `${why}: run this as the user that musterd runs as, or as the system's root`)

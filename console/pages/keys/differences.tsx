@@ -41,7 +41,7 @@ export function Difference({ before, now }: { readonly before: string; readonly 
     <pre class="difference">
       {pieces.value.slice(0, PIECES_MAX).map(([kind, text], at) => {
         const key = `${at}${kind}`
-        if (kind === 'gone') return <del key={key}>{text}</del>
+        if (kind === 'removed') return <del key={key}>{text}</del>
         if (kind === 'new') return <ins key={key}>{text}</ins>
         return (
           <span key={key} class={kind === 'left-out' ? 'quiet' : undefined}>
@@ -56,14 +56,14 @@ export function Difference({ before, now }: { readonly before: string; readonly 
 
 async function piecesOf(before: string, now: string): Promise<readonly Piece[]> {
   if (before === '') return [['new', now]]
-  if (now === '') return [['gone', before]]
+  if (now === '') return [['removed', before]]
   const { diffLines, diffWordsWithSpace } = await import('diff')
   const options = { maxEditLength: EDITS_MAX }
   const isText = before.trimEnd().includes('\n') || now.trimEnd().includes('\n')
   const parts = isText ? diffLines(before, now, options) : diffWordsWithSpace(before, now, options)
-  if (parts === undefined) return [['gone', before], BECAME, ['new', now]]
+  if (parts === undefined) return [['removed', before], BECAME, ['new', now]]
   return parts.flatMap(({ added, removed, value }, at): readonly Piece[] => {
-    if (removed) return [['gone', value]]
+    if (removed) return [['removed', value]]
     // Side by side, 50 and 80 would read as one number.
     if (added)
       return parts[at - 1]?.removed === true && !parts[at - 1]?.value.endsWith('\n')

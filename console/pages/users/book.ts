@@ -10,7 +10,7 @@ import {
   createRole,
   deleteRole,
   membersWithOpenPeerPort,
-  type PeerPort,
+  type PeerPortInfo,
   UPDATE_ONLY,
   userExists,
 } from '../../../src/auth/procedures.ts'
@@ -125,7 +125,7 @@ export async function setOn(of: Cluster, isOn: boolean): Promise<void> {
 
 /** The names of the members whose peer port lets a stranger bypass every login. */
 export async function readOpenPeerPorts(of: Cluster): Promise<readonly string[]> {
-  type Members = { readonly members: readonly PeerPort[] }
+  type Members = { readonly members: readonly PeerPortInfo[] }
   const { members } = await askJson<Members>(of, 'muster/v1/cluster').catch((error: unknown) => {
     if (!(error instanceof ApiError) || error.status !== 404) throw error
     return askJson<Members>(of, 'v2/members')

@@ -5,7 +5,7 @@
  */
 
 import { useSignal } from '@preact/signals'
-import { closeToGuests, userExists } from '../../../src/auth/procedures.ts'
+import { revokeFullGuestAccess, userExists } from '../../../src/auth/procedures.ts'
 import { failureOf } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster, isReadOnly, logIn } from '../../state.ts'
@@ -78,7 +78,7 @@ function TurnOn({ book, onClose }: QuestionProps) {
     const rights = GUESTS.find(({ value }) => value === fields.get('guests'))?.rights
     let isPartial = password !== ''
     try {
-      await closeToGuests(client)
+      await revokeFullGuestAccess(client)
       isPartial = true
       if (rights !== undefined) await client.request('PUT', ['roles', GUEST], { role: GUEST, grant: { kv: rights } })
       await setOn(of, true)

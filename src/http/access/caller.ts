@@ -1,8 +1,8 @@
 /** Whoever makes a request, and what they may do. */
 
 import type { Socket } from 'node:net'
-import type { Duty, KeyQuestion } from '../../auth/access.ts'
-import { hasDuty, isRoot, mayGuest, mayUser, mayWriteAnything } from '../../auth/access.ts'
+import type { KeyAccessRequest, Privilege } from '../../auth/access.ts'
+import { guestMayAccess, hasPrivilege, isRoot, mayWriteAnything, userMayAccess } from '../../auth/access.ts'
 import { fenceOf } from '../../auth/fence.ts'
 import type { AuthRecords, Token, User } from '../../auth/records.ts'
 import type { Fence } from '../../store/commands/command.ts'
@@ -17,7 +17,7 @@ import { verifiedCommonName } from './client-certificate.ts'
  * - `backup`, `monitor`: root, or a user with the built-in role for that.
  * - `root`: a user with the role root.
  */
-export type Access = 'reader' | 'writer' | 'user' | Duty | 'root'
+export type Access = 'reader' | 'writer' | 'user' | Privilege | 'root'
 
 /**
  * - `unchecked`: authentication is disabled.
@@ -84,21 +84,21 @@ export class Caller implements Credentials {
     return this
   }
 
-  may(question: KeyQuestion): boolean {
+  may(question: KeyAccessRequest): boolean {
     const { identity } = this
-    if (identity === 'guest') return mayGuest(this.#records, question)
+    if (identity === 'guest') return guestMayAccess(this.#records, question)
     if (typeof identity === 'string') return identity === 'unchecked'
-    return mayUser(this.#records, identity, question) || this.#mayWholeDirectory(identity, question)
+    return userMayAccess(this.#records, identity, question) || this.#mayWholeDirectory(identity, question)
   }
 
   /**
    * `/app` together with `/app/*` covers a recursive request for `/app`. etcd refuses that, and allows the same request for `/app/`. So
    * this opens nothing new, and whoever may be a client of etcd still gets etcd's answer.
    */
-  #mayWholeDirectory(user: User, { key, write, recursive }: KeyQuestion): boolean {
+  #mayWholeDirectory(user: User, { key, write, recursive }: KeyAccessRequest): boolean {
     if (!recursive || (this.token === undefined && !this.asksWhy)) return false
     const may = (asked: string, isRecursive: boolean): boolean =>
-      mayUser(this.#records, user, { key: asked, write, recursive: isRecursive })
+      userMayAccess(this.#records, user, { key: asked, write, recursive: isRecursive })
     return may(key, false) && may(`${key}/`, true)
   }
 
@@ -115,6 +115,6 @@ export class Caller implements Credentials {
     const { user } = this
     if (access === 'writer') return mayWriteAnything(this.#records, user)
     if (access === 'reader' || user === undefined) return access === 'reader'
-    return access === 'user' || (access === 'root' ? isRoot(user) : hasDuty(this.#records, user, access))
+    return access === 'user' || (access === 'root' ? isRoot(user) : hasPrivilege(this.#records, user, access))
   }
 }

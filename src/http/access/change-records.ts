@@ -7,8 +7,8 @@
 
 import type { FastifyRequest } from 'fastify'
 import type { AccessChangeJson } from '../../api.ts'
-import type { ChangeRequest, Ended } from '../../auth/administration.ts'
-import { type Change, type Decision, type Refused, refuse } from '../../auth/decision.ts'
+import type { AuthChangeResult, ChangeRequest } from '../../auth/administration.ts'
+import { type AuthChange, type AuthDecision, type AuthRejection, refuse } from '../../auth/decision.ts'
 import { differencesOf } from '../../auth/differences.ts'
 import { causeOf } from '../keys/reply.ts'
 import type { Refusal } from '../ports.ts'
@@ -21,17 +21,17 @@ export async function changeRecords(
   context: RouteContext,
   request: FastifyRequest,
   change: ChangeRequest,
-): Promise<Change | Refused | 'failed'> {
+): Promise<AuthChange | AuthRejection | 'failed'> {
   const { guard, audit } = context
   let isAdmitted = true
   let changes: readonly AccessChangeJson[] = []
-  const decide = (made: string): Decision => {
+  const decide = (made: string): AuthDecision => {
     isAdmitted = request.permit.isValid()
     const decision = isAdmitted ? change.decide(made) : refuse(401, 'Insufficient credentials')
     changes = decision.kind === 'change' ? differencesOf(guard.records, decision.puts) : []
     return decision
   }
-  const end = await new Promise<Ended>((done) => guard.administration.change({ ...change, decide }, done))
+  const end = await new Promise<AuthChangeResult>((done) => guard.administration.change({ ...change, decide }, done))
   if (!isAdmitted) {
     await request.permit.demand()
     return changeRecords(context, request, change)
@@ -42,7 +42,7 @@ export async function changeRecords(
 }
 
 /** For the routes of `/muster/v1`. @throws HttpError unless the change was made. */
-export function demandChange(end: Change | Refused | 'failed'): void {
+export function demandChange(end: AuthChange | AuthRejection | 'failed'): void {
   if (end === 'failed')
     throw new HttpError(500, 'the cluster has not confirmed the change: look whether it was made, and try again')
   if (end.kind === 'refused') throw new HttpError(end.status, end.message.replace(/^auth: /, ''))

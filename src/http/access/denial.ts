@@ -1,6 +1,6 @@
 /** The headers that tell a refused caller why. The bodies stay etcd's, which has one error for all causes. */
 import { BUILT_IN_ROLES } from '../../api.ts'
-import type { KeyQuestion } from '../../auth/access.ts'
+import type { KeyAccessRequest } from '../../auth/access.ts'
 import type { Access, Caller } from './caller.ts'
 
 /** Proxies allow a few kilobytes for all headers. The rest is cut off. */
@@ -24,7 +24,7 @@ const NEEDS: Readonly<Record<Access, string>> = {
  *
  * @param wanted Only what the request itself has named: the caller must learn of no other key.
  */
-export function denialPairs(caller: Caller, wanted?: KeyQuestion | Access): string[] {
+export function denialPairs(caller: Caller, wanted?: KeyAccessRequest | Access): string[] {
   const { identity, asksWhy, token, tokenFault } = caller
   if (identity === 'guest' || !(asksWhy || token || tokenFault)) return []
   const verdict = asksWhy ? ['X-Muster-Login', identity === 'wrong' ? 'refused' : 'accepted'] : []
@@ -34,7 +34,7 @@ export function denialPairs(caller: Caller, wanted?: KeyQuestion | Access): stri
     : [...verdict, 'X-Muster-Denial', cause.replace(/[^ -$&-~]+/g, encodeURIComponent)]
 }
 
-function causeOf({ user, tokenFault }: Caller, wanted: KeyQuestion | Access | undefined): string | undefined {
+function causeOf({ user, tokenFault }: Caller, wanted: KeyAccessRequest | Access | undefined): string | undefined {
   if (user === undefined) return tokenFault ?? 'the user or the password is wrong'
   if (typeof wanted !== 'object') return wanted && `the user ${user.user} needs ${NEEDS[wanted]}`
   const { key, write, recursive } = wanted

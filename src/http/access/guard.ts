@@ -11,7 +11,7 @@ import { Administration } from '../../auth/administration.ts'
 import { parseBasic } from '../../auth/basic.ts'
 import { LOGIN_LIMITS, Logins } from '../../auth/logins.ts'
 import { AuthRecords, type User } from '../../auth/records.ts'
-import { type Claim, claimIn, hasExpired, tokenOf } from '../../auth/tokens.ts'
+import { hasExpired, type PresentedToken, parseTokenHeader, verifyToken } from '../../auth/tokens.ts'
 import type { ClientTable } from '../clients/client-table.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { ConsensusPort, MemberPort } from '../ports.ts'
@@ -82,14 +82,14 @@ export class Guard {
     if (authorization === '') return this.#admitted(this.#userOfCertificate(socket) ?? 'guest', credentials)
     const last = this.#lastTokens.get(socket)
     if (last?.authIndex === this.records.index && last.authorization === authorization) return this.#unlessExpired(last)
-    const claim = claimIn(authorization)
+    const claim = parseTokenHeader(authorization)
     if (claim !== undefined) {
       const caller = this.#byToken(claim, credentials)
       if (typeof caller === 'string') return undefined
       this.#lastTokens.set(socket, caller)
       return caller
     }
-    const user = this.logins.remembered(authorization)
+    const user = this.logins.cached(authorization)
     return user && this.#admitted(user, credentials)
   }
 
@@ -153,12 +153,17 @@ export class Guard {
   #authenticate(credentials: Credentials, isGone: () => boolean, done: (caller: Caller) => void): void {
     const known = this.identifyAtOnce(credentials)
     if (known !== undefined) return done(known)
-    const claim = claimIn(credentials.authorization)
+    const claim = parseTokenHeader(credentials.authorization)
     if (claim === undefined) this.#checkPassword(credentials, isGone, done)
     else this.#checkToken(claim, credentials, isGone, done)
   }
 
-  #checkToken(claim: Claim, credentials: Credentials, isGone: () => boolean, done: (caller: Caller) => void): void {
+  #checkToken(
+    claim: PresentedToken,
+    credentials: Credentials,
+    isGone: () => boolean,
+    done: (caller: Caller) => void,
+  ): void {
     const { audit } = this.#options
     const address = credentials.socket.remoteAddress ?? ''
     const decide = (isConfirmed: boolean): void => {
@@ -216,8 +221,8 @@ export class Guard {
   }
 
   /** A text says why not. */
-  #byToken(claim: Claim, credentials: Credentials): Caller | keyof typeof TOKEN_FAULTS {
-    const token = tokenOf(this.records, claim, this.#options.member.wallNowMs())
+  #byToken(claim: PresentedToken, credentials: Credentials): Caller | keyof typeof TOKEN_FAULTS {
+    const token = verifyToken(this.records, claim, this.#options.member.wallNowMs())
     if (typeof token === 'string') return token
     const user = this.records.user(token.user)
     return user === undefined ? 'unknown' : this.#admitted(user, credentials, token)

@@ -6,7 +6,7 @@
  */
 
 import * as v from 'valibot'
-import type { Patterns } from '../../auth/patterns.ts'
+import type { KeyPatterns } from '../../auth/patterns.ts'
 import type { AuthRecords, Permissions, Role, User } from '../../auth/records.ts'
 import type { RoleInput } from '../../auth/roles.ts'
 import type { UserInput } from '../../auth/users.ts'
@@ -111,6 +111,6 @@ function renderPermissions({ kv }: Permissions): string {
   return `{"kv":{"read":${renderList(kv.read)},"write":${renderList(kv.write)}}}`
 }
 
-function renderList(list: Patterns): string {
+function renderList(list: KeyPatterns): string {
   return list === null ? 'null' : `[${list.map(jsonString).join(',')}]`
 }

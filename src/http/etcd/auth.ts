@@ -6,7 +6,7 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { ChangeRequest } from '../../auth/administration.ts'
-import { decideDisable, decideEnable } from '../../auth/flag.ts'
+import { decideDisable, decideEnable } from '../../auth/enable.ts'
 import type { Role } from '../../auth/records.ts'
 import { decideRoleDelete, decideRolePut } from '../../auth/roles.ts'
 import { decideUserDelete, decideUserPut } from '../../auth/users.ts'

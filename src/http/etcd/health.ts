@@ -3,7 +3,7 @@
  */
 
 import type { FastifyInstance } from 'fastify'
-import { claimIn } from '../../auth/tokens.ts'
+import { parseTokenHeader } from '../../auth/tokens.ts'
 import type { Caller } from '../access/caller.ts'
 import { Rights } from '../access/rights.ts'
 import { JSON_TYPE } from '../response/send.ts'
@@ -30,7 +30,7 @@ export async function healthRoutes(app: FastifyInstance, { member, guard }: Rout
   app.all('/metrics', FOR_OBSERVERS, async ({ raw }, reply) => {
     const caller = await new Promise<Caller>((done) => guard.identify(raw, done))
     // Otherwise a revoked token would blind the alerts on services unnoticed. A wrong password has always been ignored here.
-    const rejection = claimIn(raw.headers.authorization ?? '') && caller.rejection('reader')
+    const rejection = parseTokenHeader(raw.headers.authorization ?? '') && caller.rejection('reader')
     if (rejection !== undefined) throw rejection
     const rights = new Rights(guard.permit(caller))
     return member.metricsText(caller.user && ((directory) => rights.may('read', directory, true))).then(

@@ -5,7 +5,7 @@
  */
 
 import { ERRORS } from '../../api.ts'
-import type { KeyQuestion } from '../../auth/access.ts'
+import type { KeyAccessRequest } from '../../auth/access.ts'
 import type { CommandFailure } from '../../store/commands/outcome.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { cleanPath } from '../../store/tree/path.ts'
@@ -91,7 +91,7 @@ export class KeysHandler {
     else this.#read(exchange, request)
   }
 
-  async #reconsider(exchange: Exchange, request: ValidRequest, question: KeyQuestion): Promise<void> {
+  async #reconsider(exchange: Exchange, request: ValidRequest, question: KeyAccessRequest): Promise<void> {
     const { guard, member } = this.#context
     const permit = guard.permit(await guard.reconsider(exchange.permit.caller))
     if (!permit.require((caller) => caller.may(question)))

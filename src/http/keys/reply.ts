@@ -8,7 +8,7 @@
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { ACCESS_UNCONFIRMED, ERRORS, ErrorCode } from '../../api.ts'
-import type { KeyQuestion } from '../../auth/access.ts'
+import type { KeyAccessRequest } from '../../auth/access.ts'
 import { INCARNATION_HEADER } from '../../platform/cluster-identity.ts'
 import type { CommandFailure } from '../../store/commands/outcome.ts'
 import type { Event } from '../../store/events/event.ts'
@@ -113,7 +113,7 @@ export function unconfirmedAnswer(member: MemberPort): Answer {
 }
 
 /** To a caller who may not have the key. */
-export function deniedAnswer(member: MemberPort, caller: Caller, question?: KeyQuestion): Answer {
+export function deniedAnswer(member: MemberPort, caller: Caller, question?: KeyAccessRequest): Answer {
   if (caller.identity === 'unconfirmed') return unconfirmedAnswer(member)
   if (caller.identity === 'busy') return overloadAnswer(member, 'passwordsWaitingMax')
   const answer = errorAnswer(member, ErrorCode.unauthorized, 'Insufficient credentials')

@@ -7,11 +7,11 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { AccessChangeJson, TokenJson } from '../../api.ts'
-import { type Decision, refuse } from '../../auth/decision.ts'
-import { type Declared, decideDeclared } from '../../auth/declared.ts'
+import { type AuthDecision, refuse } from '../../auth/decision.ts'
+import { type DeclaredAccess, decideDeclared } from '../../auth/declared.ts'
 import { differencesOf } from '../../auth/differences.ts'
 import type { Token } from '../../auth/records.ts'
-import { hashOf, idOf, newToken } from '../../auth/token-text.ts'
+import { hashToken, newToken, tokenIdOf } from '../../auth/token-text.ts'
 import { decideTokenAdd, decideTokenRevoke } from '../../auth/tokens.ts'
 import { changeRecords, demandChange, demandQuorumRead } from '../access/change-records.ts'
 import { SharedLimit } from '../clients/shared-limit.ts'
@@ -32,7 +32,7 @@ interface TokenBody {
   readonly note?: string
 }
 
-interface AccessBody extends Declared {
+interface AccessBody extends DeclaredAccess {
   readonly dryRun: boolean
   readonly prevIndex?: number
 }
@@ -52,12 +52,12 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
   const { records } = guard
   const waiting = new SharedLimit(WAITING_MAX)
   let last: Promise<unknown> = Promise.resolve()
-  const change = async (request: FastifyRequest, decide: () => Decision): Promise<void> => {
+  const change = async (request: FastifyRequest, decide: () => AuthDecision): Promise<void> => {
     if (!waiting.take(request.socket))
       throw new HttpError(503, 'too many changes of access are waiting: try again shortly')
     const turn = last.then(async () => {
       if (request.socket.destroyed) throw new HttpError(408, 'the client has gone')
-      demandChange(await changeRecords(context, request, { decide, isLarge: true }))
+      demandChange(await changeRecords(context, request, { decide, needsAccessCommand: true }))
     })
     last = turn.catch(() => {})
     await turn.finally(() => waiting.give(request.socket))
@@ -80,8 +80,8 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
     async (request, reply) => {
       const { user, ttl, note } = request.body
       const text = newToken()
-      const [hash, createdMs] = [hashOf(text), member.wallNowMs()]
-      const token = { id: idOf(hash), user, hash, createdMs, expiresMs: ttl && createdMs + ttl * 1000, note }
+      const [hash, createdMs] = [hashToken(text), member.wallNowMs()]
+      const token = { id: tokenIdOf(hash), user, hash, createdMs, expiresMs: ttl && createdMs + ttl * 1000, note }
       await change(request, () => decideTokenAdd(records, token))
       reply.code(201).header('cache-control', 'no-store')
       return { ...tokenJson(token), token: text }
@@ -95,7 +95,7 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
       const { id } = request.params
       await demandQuorumRead(request.permit)
       const token = records.token(id)
-      const decide = (): Decision => decideTokenRevoke(records, id, member.wallNowMs())
+      const decide = (): AuthDecision => decideTokenRevoke(records, id, member.wallNowMs())
       // A mistake must not raise the level of the cluster.
       if (token === undefined) demandChange(decide())
       await change(request, decide)
@@ -106,7 +106,7 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
   app.post<{ Body: AccessBody }>('/muster/v1/access', { config: FOR_ACCESS, schema: ACCESS }, async (request) => {
     const { body } = request
     let changes: readonly AccessChangeJson[] = []
-    const decide = (): Decision => {
+    const decide = (): AuthDecision => {
       if (body.prevIndex !== undefined && body.prevIndex !== records.index) {
         return refuse(412, 'users, roles or tokens have changed since prevIndex, and nothing was written')
       }

@@ -4,7 +4,7 @@
  * Owns: that DNS, which has no login, tells only what guests may read. Rights are looked at anew whenever they change.
  */
 import type { ServiceSource } from '../../agents/dns/dns-store.ts'
-import { mayGuest } from '../../auth/access.ts'
+import { guestMayAccess } from '../../auth/access.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import { META_NAME, readInstance } from '../../catalog/layouts/services.ts'
 import type { ReadBudget } from '../../catalog/read-budget.ts'
@@ -64,6 +64,6 @@ export class GuestServices implements ServiceSource {
 
   #may(below: string): boolean {
     const key = this.#catalog.directory + below
-    return !this.#store.auth.enabled || mayGuest(this.#records, { key, write: false, recursive: true })
+    return !this.#store.auth.enabled || guestMayAccess(this.#records, { key, write: false, recursive: true })
   }
 }

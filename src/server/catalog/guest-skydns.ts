@@ -6,7 +6,7 @@
 import type { Directories, SkydnsSource } from '../../agents/dns/dns-store.ts'
 import type { ByName, SkyFolder } from '../../agents/dns/skydns.ts'
 import { SKYDNS } from '../../agents/dns/skydns.ts'
-import { mayGuest } from '../../auth/access.ts'
+import { guestMayAccess } from '../../auth/access.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import type { StateMachine, StoreObserver } from '../../store/state-machine.ts'
 import { isHiddenName } from '../../store/tree/children.ts'
@@ -39,7 +39,7 @@ export class GuestSkydns implements SkydnsSource {
   }
 
   #entryAt(key: string): SkyFolder | string | undefined {
-    const isOpen = !this.#store.auth.enabled || mayGuest(this.#records, { key, write: false, recursive: true })
+    const isOpen = !this.#store.auth.enabled || guestMayAccess(this.#records, { key, write: false, recursive: true })
     const node = isOpen ? this.#store.tree.find(key) : undefined
     return node?.dir === true ? folderOf(node) : node?.value
   }

@@ -7,7 +7,7 @@
  */
 
 import { setImmediate as nextPass } from 'node:timers/promises'
-import { mayGuest } from '../../auth/access.ts'
+import { guestMayAccess } from '../../auth/access.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import type { Log } from '../../platform/logger.ts'
 import { FeatureLevel } from '../../store/commands/feature-level.ts'
@@ -158,7 +158,7 @@ export class MassExpiry {
   /** Anybody can read alarms, so they name only what guests may read. */
   #namesOf(paths: readonly string[]): string {
     const isPublic = (key: string): boolean =>
-      !this.#parts.replica.store.auth.enabled || mayGuest(this.#rights, { key, write: false, recursive: true })
+      !this.#parts.replica.store.auth.enabled || guestMayAccess(this.#rights, { key, write: false, recursive: true })
     const names = paths
       .filter(isPublic)
       .slice(0, NAMED_MAX)

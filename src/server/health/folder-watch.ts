@@ -1,5 +1,5 @@
 /** Warns while the running cluster is not what the member's folder from `muster init` describes. */
-import { isOpenToGuests } from '../../auth/flag.ts'
+import { isOpenToGuests } from '../../auth/enable.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Config } from '../config/config.ts'

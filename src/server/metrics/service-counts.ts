@@ -4,7 +4,7 @@
  * Owns: how many services are told one by one, and whose names may be told at all. Leaves to others: the counts (`../catalog/`).
  */
 
-import { mayGuest } from '../../auth/access.ts'
+import { guestMayAccess } from '../../auth/access.ts'
 import type { AuthSource } from '../../auth/ports.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import type { InstanceStatus } from '../../catalog/record.ts'
@@ -62,6 +62,6 @@ export class ServiceCounts {
 
   #mayTell(key: string, mayRead: MayRead): boolean {
     if (!this.#auth.enabled || mayRead?.(key) === true) return true
-    return mayGuest(this.#records, { key, write: false, recursive: true })
+    return guestMayAccess(this.#records, { key, write: false, recursive: true })
   }
 }

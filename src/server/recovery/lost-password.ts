@@ -10,8 +10,8 @@
 
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Administration, type AuthWriter, type Ended } from '../../auth/administration.ts'
-import { decideRootHash, REQUEST_FILE, readRequest } from '../../auth/lost-password.ts'
+import { Administration, type AuthChangeResult, type AuthWriter } from '../../auth/administration.ts'
+import { decideRootHash, parseResetRequest, REQUEST_FILE } from '../../auth/lost-password.ts'
 import type { AuthSource } from '../../auth/ports.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import { every } from '../../platform/every.ts'
@@ -68,7 +68,7 @@ export class LostPassword {
       this.#isSaid = false
       return
     }
-    const request = readRequest(text, clock.wallMs())
+    const request = parseResetRequest(text, clock.wallMs())
     if (request === undefined)
       log.warn({}, `${REQUEST_FILE} is too old or damaged, and is removed: ask for a new password again`)
     else {
@@ -87,7 +87,7 @@ export class LostPassword {
     await rm(file)
   }
 
-  #change(hash: string): Promise<Ended> {
+  #change(hash: string): Promise<AuthChangeResult> {
     const decide = () => decideRootHash(this.#records, hash)
     return new Promise((done) => new Administration(this.#records, this.#parts.member).change({ decide }, done))
   }

@@ -1,7 +1,7 @@
 /** Who may log in after a restore: what a member's folder demands, and what the operator has to know. */
-import { decideSecuring, isOpenToGuests } from '../../auth/flag.ts'
+import { decideSecuring, isOpenToGuests } from '../../auth/enable.ts'
 import { AuthRecords, GUEST } from '../../auth/records.ts'
-import { idOf } from '../../auth/token-text.ts'
+import { tokenIdOf } from '../../auth/token-text.ts'
 import { hasExpired } from '../../auth/tokens.ts'
 import type { SnapshotContents } from '../../disk/backup/contents.ts'
 import type { AuthPut } from '../../store/commands/command.ts'
@@ -24,7 +24,7 @@ export function restoredAccess({ store, head }: SnapshotContents, admin: RootTok
     .map(({ id, user, note }) => ({ id, user, note }))
   if (admin === undefined) return { puts: [], tokens, notices: [] }
   const puts = decideSecuring(records, admin, Date.parse(head.takenAt))
-  const id = idOf(admin.hash)
+  const id = tokenIdOf(admin.hash)
   const notices: string[] = []
   if (puts.some(({ key }) => key === `tokens/${id}`)) notices.push(`root was given the administrator's token ${id}`)
   else if (records.token(id) === undefined) {

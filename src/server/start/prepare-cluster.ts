@@ -5,7 +5,7 @@
  * - With `--initial-root-token-hash`, authentication in a new cluster. With `--enforce-login` too, in any cluster that is open to guests.
  */
 
-import { decideSecuring, isOpenToGuests } from '../../auth/flag.ts'
+import { decideSecuring, isOpenToGuests } from '../../auth/enable.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Replica } from '../../replica/replica.ts'

@@ -1,6 +1,6 @@
 /** A revoked token does nothing more through a real member that is behind, and a cluster of 1.3.0 gains that by a rolling upgrade. */
 import { expect, test } from 'vitest'
-import { hashOf, idOf } from '../../../src/auth/token-text.ts'
+import { hashToken, tokenIdOf } from '../../../src/auth/token-text.ts'
 import { eventually } from '../../support/eventually.ts'
 import { keepWriting } from '../../support/keep-writing.ts'
 import { NEW, startReleasedCluster } from '../../support/released-cluster.ts'
@@ -45,7 +45,7 @@ test('a cluster of 1.3.0 with TLS and tokens fails no write while it is upgraded
   const endWrites = keepWriting(site.connect(), '/writes')
   const rotateToken = async () => {
     const [token] = /muster_\w{48}/.exec(await run('muster token add root'))
-    await run(`muster token revoke ${idOf(hashOf(token))}`)
+    await run(`muster token revoke ${tokenIdOf(hashToken(token))}`)
   }
   const [first, second, last] = await site.leaderLast()
   // The first member can go back for as long as another still runs 1.3.0.

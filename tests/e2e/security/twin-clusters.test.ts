@@ -8,7 +8,7 @@ import { createServer, request as forward, type Server } from 'node:https'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { fullProgram } from '../../../bin/muster/main.ts'
-import { hashOf, newToken } from '../../../src/auth/token-text.ts'
+import { hashToken, newToken } from '../../../src/auth/token-text.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { connectionText } from '../../../src/client/transport/connection-file.ts'
 import { TestAuthority } from '../../support/certificates.ts'
@@ -112,7 +112,7 @@ async function startMember(name, listenPeerUrl, flags) {
   const port = await freePort()
   const { certFile, keyFile } = await authority.writeSide(folder)
   const member = new Child(NODE, [
-    ...[MUSTERD, '--name', name, '--data-dir', join(folder, `${port}`), '--initial-root-token-hash', hashOf(token)],
+    ...[MUSTERD, '--name', name, '--data-dir', join(folder, `${port}`), '--initial-root-token-hash', hashToken(token)],
     ...['--cert-file', certFile, '--key-file', keyFile, '--listen-client-urls', `https://127.0.0.1:${port}`],
     ...[
       '--advertise-client-urls',

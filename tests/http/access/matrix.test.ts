@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { serviceAccess } from '../../../bin/muster/users/access-file.ts'
 import { registeredRoutes } from '../../../scripts/routes.ts'
-import { hashOf, newToken } from '../../../src/auth/token-text.ts'
+import { hashToken, newToken } from '../../../src/auth/token-text.ts'
 import { startServer } from '../../../src/entry/server.ts'
 import { eventually } from '../../support/eventually.ts'
 
@@ -36,7 +36,7 @@ const ALLOWED = [
 
 async function secure(options) {
   const root = newToken()
-  const server = await startServer({ ...options, initialRootTokenHash: hashOf(root), legacyEndpoints: true })
+  const server = await startServer({ ...options, initialRootTokenHash: hashToken(root), legacyEndpoints: true })
   onTestFinished(() => server.stop())
   const ask = (token, method, path, body = undefined) =>
     fetch(server.url + path, {

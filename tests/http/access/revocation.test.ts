@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { FENCE_ROLES_MAX } from '../../../src/auth/fence.ts'
 import { hashPassword } from '../../../src/auth/password.ts'
 import { putRole, putToken, putUser } from '../../../src/auth/records.ts'
-import { hashOf, idOf, newToken } from '../../../src/auth/token-text.ts'
+import { hashToken, newToken, tokenIdOf } from '../../../src/auth/token-text.ts'
 import { WRITE_ATTEMPTS_MAX } from '../../../src/http/access/permit.ts'
 import { Slices } from '../../../src/http/keys/slices.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
@@ -17,7 +17,7 @@ import { command, ttl } from '../../support/store-rig.ts'
 
 const SECRET = 'replacement'
 const TOKEN = newToken()
-const TOKEN_RECORD = { id: idOf(hashOf(TOKEN)), user: 'ann', hash: hashOf(TOKEN), createdMs: 0 }
+const TOKEN_RECORD = { id: tokenIdOf(hashToken(TOKEN)), user: 'ann', hash: hashToken(TOKEN), createdMs: 0 }
 const HASH = await new Promise((done) => hashPassword(Buffer.from('pw'), (_error, hash) => done(hash)))
 const BEARER = `Bearer ${TOKEN}`
 const BASIC = `Basic ${btoa('ann:pw')}`

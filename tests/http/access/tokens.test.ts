@@ -1,9 +1,9 @@
 /** Tokens, declared access and the audit log, through the API of a member whose clock the test moves. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { decideSecuring } from '../../../src/auth/flag.ts'
+import { decideSecuring } from '../../../src/auth/enable.ts'
 import { AuthRecords } from '../../../src/auth/records.ts'
-import { hashOf, idOf, newToken } from '../../../src/auth/token-text.ts'
+import { hashToken, newToken, tokenIdOf } from '../../../src/auth/token-text.ts'
 import { TOKENS_MAX } from '../../../src/auth/tokens.ts'
 import { AUDIT_LIMITS, Audit } from '../../../src/http/access/audit.ts'
 import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
@@ -22,7 +22,7 @@ async function start() {
   member.apply({
     kind: 'access',
     prevAuthIndex: 0,
-    puts: decideSecuring(new AuthRecords(() => member.store.auth), { hash: hashOf(root), sinceMs: 0 }, 0),
+    puts: decideSecuring(new AuthRecords(() => member.store.auth), { hash: hashToken(root), sinceMs: 0 }, 0),
   })
   const send = (authorization, method, path, body = undefined) =>
     fetch(url + path, { method, headers: { authorization }, body: body && JSON.stringify(body) })
@@ -104,7 +104,7 @@ test.for(['/v2/keys/app?wait=true&recursive=true&stream=true', '/muster/v1/event
 test('a member that is behind catches up before it refuses a new token', async () => {
   const { member, status } = await start()
   const token = newToken()
-  const record = { id: idOf(hashOf(token)), hash: hashOf(token), user: 'app', createdMs: 0 }
+  const record = { id: tokenIdOf(hashToken(token)), hash: hashToken(token), user: 'app', createdMs: 0 }
   vi.spyOn(member, 'healthy').mockImplementationOnce((done) => {
     const puts = [{ key: `tokens/${record.id}`, value: JSON.stringify(record) }]
     member.apply({ kind: 'access', prevAuthIndex: member.store.auth.index, puts })
@@ -126,7 +126,7 @@ test('many tokens are made at once, and at the limit those that have expired mak
 
 test('root cannot be locked out', async () => {
   const { asRoot, root, send, add } = await start()
-  expect((await asRoot('DELETE', `/muster/v1/tokens/${idOf(hashOf(root))}`)).status).toBe(409)
+  expect((await asRoot('DELETE', `/muster/v1/tokens/${tokenIdOf(hashToken(root))}`)).status).toBe(409)
   expect((await asRoot('POST', '/muster/v1/access', { roles: [{ role: 'root' }] })).status).toBe(403)
   await asRoot('POST', '/muster/v1/access', { users: [{ user: 'ann', roles: ['root'] }] })
   const ann = `Bearer ${(await add({ user: 'ann' })).token}`
@@ -201,7 +201,7 @@ test('the audit log says who did what from where, and holds no secret', async ()
   await rest(await send(`Bearer ${root}`, 'GET', '/muster/v1/snapshot'))
   await asRoot('POST', '/muster/v1/purge', { key: '/app/key' })
   for (const login of [`Bearer ${token}`, basic('app:hunter3'), basic('hunter2:app')]) await status(login)
-  const byRoot = { by: 'root', token: idOf(hashOf(root)), address: '127.0.0.1', outcome: 'done' }
+  const byRoot = { by: 'root', token: tokenIdOf(hashToken(root)), address: '127.0.0.1', outcome: 'done' }
   const failed = { audit: 'login.failed', address: '127.0.0.1' }
   expect(lines).toEqual([
     { audit: 'token.added', ...byRoot, name: id, gains: ['user app'] },

@@ -4,9 +4,9 @@ import { followedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { settleDns } from '../../../src/agents/dns/settings.ts'
 import { SILENT } from '../../../src/agents/log.ts'
-import { decideSecuring } from '../../../src/auth/flag.ts'
+import { decideSecuring } from '../../../src/auth/enable.ts'
 import { AuthRecords } from '../../../src/auth/records.ts'
-import { hashOf, newToken } from '../../../src/auth/token-text.ts'
+import { hashToken, newToken } from '../../../src/auth/token-text.ts'
 import { CatchUp } from '../../../src/http/access/catch-up.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
@@ -45,7 +45,7 @@ async function start() {
     done(follower.member.knowsLeader)
   }
   const root = newToken()
-  const puts = decideSecuring(new AuthRecords(() => leader.member.store.auth), { hash: hashOf(root), sinceMs: 0 }, 0)
+  const puts = decideSecuring(new AuthRecords(() => leader.member.store.auth), { hash: hashToken(root), sinceMs: 0 }, 0)
   leader.member.apply({ kind: 'access', prevAuthIndex: 0, puts })
   leader.member.apply(command.set('/services/web/a', '10.0.0.5:80'))
   const put = async (kind, body) =>

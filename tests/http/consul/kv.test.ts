@@ -1,8 +1,8 @@
 /** Consul's key-value API on one member: what it shows, when it answers, and to whom. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { putRole, putToken, putUser } from '../../../src/auth/records.ts'
-import { hashOf, newToken } from '../../../src/auth/token-text.ts'
-import { claimIn } from '../../../src/auth/tokens.ts'
+import { hashToken, newToken } from '../../../src/auth/token-text.ts'
+import { parseTokenHeader } from '../../../src/auth/tokens.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
 import { addIndexGap } from '../../../src/store/tree/index-gaps.ts'
 import { askConsul } from '../../support/consul-rig.ts'
@@ -140,7 +140,12 @@ test('a token sees and waits for only the keys of its user, and loses them at on
   const change = (...puts) => member.apply({ kind: 'access', prevAuthIndex: member.store.auth.index, puts })
   const role = (name, ...read) => putRole({ role: name, permissions: { kv: { read, write: [] } } })
   const token = newToken()
-  const stored = putToken({ id: claimIn(`Bearer ${token}`).id, user: 'al', hash: hashOf(token), createdMs: 0 })
+  const stored = putToken({
+    id: parseTokenHeader(`Bearer ${token}`).id,
+    user: 'al',
+    hash: hashToken(token),
+    createdMs: 0,
+  })
   change(role('own', '/c/shop/a', '/c/shop/a*', '/c/shop/*', '/c/one', '/c/_h'), role('guest', '/c/one2'), stored)
   change(putUser({ user: 'al', hash: '', roles: ['own'] }), { key: 'enabled', value: 'true' })
   const target = `c/?keys&token=${token}`

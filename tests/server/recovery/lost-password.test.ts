@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { REQUEST_FILE, REQUEST_MS_MAX, requestText } from '../../../src/auth/lost-password.ts'
+import { formatResetRequest, REQUEST_FILE, REQUEST_MS_MAX } from '../../../src/auth/lost-password.ts'
 import { checkPassword } from '../../../src/auth/password.ts'
 import { LostPassword } from '../../../src/server/recovery/lost-password.ts'
 import { AuthRig } from '../../support/auth-rig.ts'
@@ -51,7 +51,7 @@ const fits = (password: string) =>
 test('root gets it, keeps its roles, and the log tells it once', async () => {
   rig.user('root', ['root', 'ops'])
   rig.enable()
-  await ask(await requestText('new', NOW_MS - 1000))
+  await ask(await formatResetRequest('new', NOW_MS - 1000))
   begin()
   await taken()
   expect(await fits('new')).toBe(true)
@@ -63,7 +63,7 @@ test('root gets it, keeps its roles, and the log tells it once', async () => {
 
 test('a root that was lost is made', async () => {
   rig.enable()
-  await ask(await requestText('new', NOW_MS))
+  await ask(await formatResetRequest('new', NOW_MS))
   begin()
   await taken()
   expect(rig.records.user('root')?.roles).toEqual(['root'])
@@ -73,7 +73,7 @@ test('it waits for a majority, and says so once', async () => {
   isReachable = false
   rig.user('root')
   begin()
-  await ask(await requestText('new', NOW_MS))
+  await ask(await formatResetRequest('new', NOW_MS))
   await eventually('a word on it', () => said.length > 0)
   expect(said).toEqual([expect.stringContaining('once a majority of the members can be reached')])
   expect(await fits('new')).toBe(false)
@@ -83,8 +83,8 @@ test('it waits for a majority, and says so once', async () => {
 })
 
 test.each([
-  ['that nobody took on for an hour', () => requestText('old', NOW_MS - REQUEST_MS_MAX - 1)],
-  ['from the future', () => requestText('old', NOW_MS + REQUEST_MS_MAX + 1)],
+  ['that nobody took on for an hour', () => formatResetRequest('old', NOW_MS - REQUEST_MS_MAX - 1)],
+  ['from the future', () => formatResetRequest('old', NOW_MS + REQUEST_MS_MAX + 1)],
   ['that is damaged', async () => '{"hash":'],
   ['without a hash', async () => JSON.stringify({ hash: 'plain', askedMs: NOW_MS })],
 ])('a request %s is removed, and changes nothing', async (_, text) => {

@@ -1,15 +1,13 @@
 /**
- * Turning auth on and off. Pure.
- *
- * Owns: when etcd allows either, and its messages. Leaves to others: replication.
+ * Decides requests to enable and disable authentication, with etcd's rules and messages. Pure.
  */
 import type { AuthPut } from '../store/commands/command.ts'
-import { change, type Decision, refuse } from './decision.ts'
+import { type AuthDecision, change, refuse } from './decision.ts'
 import { type AuthRecords, GUEST, GUEST_ROLE, putRole, putToken, putUser, ROOT } from './records.ts'
-import { idOf } from './token-text.ts'
+import { tokenIdOf } from './token-text.ts'
 
-/** PUT `/v2/auth/enable`: needs the user root; makes the role guest, which may everything, if there is none. */
-export function decideEnable(records: AuthRecords): Decision {
+/** PUT `/v2/auth/enable`. Requires the user root. Creates a guest role with full access if there is no guest role. */
+export function decideEnable(records: AuthRecords): AuthDecision {
   if (records.enabled) return refuse(409, 'auth: already enabled')
   if (records.user(ROOT) === undefined) return refuse(409, 'auth: No root user available, please create one')
   const guest = records.role(GUEST) === undefined ? [putRole(GUEST_ROLE)] : []
@@ -17,7 +15,7 @@ export function decideEnable(records: AuthRecords): Decision {
 }
 
 /** DELETE `/v2/auth/enable`. */
-export function decideDisable(records: AuthRecords, isEnforced = false): Decision {
+export function decideDisable(records: AuthRecords, isEnforced = false): AuthDecision {
   if (isEnforced) return refuse(403, 'auth: this member runs with --enforce-login: start the members without it first')
   if (!records.enabled) return refuse(409, 'auth: already disabled')
   return change(200, [{ key: 'enabled', value: 'false' }], undefined)
@@ -30,10 +28,11 @@ export function isOpenToGuests(records: AuthRecords): boolean {
 }
 
 /**
- * What makes a cluster secure for the administrator of a folder: root has their token, guests have nothing, and the flag is on.
- * Passwords stay, and so do narrower rights that guests were given while authentication was enabled.
+ * Computes the writes that secure a cluster for the administrator of its configuration folder: root gets the administrator's token, guests
+ * lose their access, and authentication is enabled. Passwords are kept, as are narrower rights that guests were given while authentication
+ * was enabled.
  *
- * @param token If root got another one after `sinceMs`, this one may have been revoked, and does not come back.
+ * @param token Not added if root got another token after `sinceMs`, because this token may have been revoked.
  */
 export function decideSecuring(
   records: AuthRecords,
@@ -43,8 +42,8 @@ export function decideSecuring(
   const puts: AuthPut[] = []
   if (records.user(ROOT) === undefined) puts.push(putUser({ user: ROOT, hash: '', roles: [ROOT] }))
   const isOutdated = records.tokens().some(({ user, createdMs }) => user === ROOT && createdMs > sinceMs)
-  if (!isOutdated && records.token(idOf(hash)) === undefined)
-    puts.push(putToken({ id: idOf(hash), user: ROOT, hash, createdMs: nowMs, note: 'initial token' }))
+  if (!isOutdated && records.token(tokenIdOf(hash)) === undefined)
+    puts.push(putToken({ id: tokenIdOf(hash), user: ROOT, hash, createdMs: nowMs, note: 'initial token' }))
   if (isOpenToGuests(records)) {
     puts.push(putRole({ role: GUEST, permissions: { kv: { read: [], write: [] } } }), { key: 'enabled', value: 'true' })
   }
