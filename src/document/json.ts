@@ -1,8 +1,8 @@
-/** A document as JSON, and as the values of a program. */
+/** Converts a document to JSON text and to JavaScript values. */
 import { type DocumentNode, isCollection } from './node.ts'
-import { scalarValue, spelled } from './scalars.ts'
+import { formatScalar, scalarValue } from './scalars.ts'
 
-/** A whole number that a `number` cannot hold exactly is a `bigint`. */
+/** An integer that a `number` cannot hold exactly is a `bigint`. */
 export type DocumentValue =
   | string
   | number
@@ -19,10 +19,13 @@ export function valueOfDocument(node: DocumentNode): DocumentValue {
   return typeof value === 'bigint' && Number.isSafeInteger(Number(value)) ? Number(value) : value
 }
 
-/** `JSON.stringify` would move names that are numbers to the front. @param margin A line feed and the indentation; empty for one line. */
+/**
+ * Serializes by hand, because `JSON.stringify` would move numeric names to the front. @param margin A line feed and the indentation; empty
+ * for one line.
+ */
 export function jsonOf(node: DocumentNode, margin = ''): string {
   if (!isCollection(node)) {
-    const { type, text } = spelled(node, 'json')
+    const { type, text } = formatScalar(node, 'json')
     return type === 'text' ? JSON.stringify(text) : text
   }
   const inner = margin && `${margin}  `

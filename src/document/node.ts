@@ -1,21 +1,21 @@
-/** A document as a tree, whatever its format. Without the text of its values it is a shape. */
+/** A document as a tree, independent of its file format. The same tree without the text of its values is called a shape. */
 
-/** `bare` is text without quotes that some readers take for more: `no`, `0644`, a date. */
+/** `bare` is unquoted text that some parsers read as another type: `no`, `0644`, a date. */
 export const TYPES = ['map', 'list', 'text', 'number', 'boolean', 'null', 'bare'] as const
 export type NodeType = (typeof TYPES)[number]
 
-/** As deep as a member lets a key be. */
+/** Matches the maximum key depth that a member accepts. */
 export const DEPTH_MAX = 256
 
 export interface DocumentNode {
-  /** In its map. An item of a list is named by its position. */
+  /** The node's name in its map. A list item is named by its position. */
   readonly name: string
-  /** Its path below the directory of its parent. For most nodes that is the name. */
+  /** The node's path relative to its parent's directory. For most nodes it equals the name. */
   readonly key: string
-  /** YAML has the name without quotes, although it looks like more than text: `on`, `404`. */
+  /** In YAML the name was unquoted, although it looks like another type than text: `on`, `404`. */
   readonly isNameBare: boolean
   readonly type: NodeType
-  /** What its key holds: the value as it was written. */
+  /** The value of the node's key, exactly as it was written. */
   readonly text: string
   readonly children: readonly DocumentNode[]
 }
@@ -41,34 +41,34 @@ export function byName({ children }: DocumentNode): Map<string, DocumentNode> {
   return new Map(children.map((child) => [child.name, child]))
 }
 
-/** Each node with the path of its key, parents first. */
+/** Yields each node with the path of its key, parents first. */
 export function* walk(top: DocumentNode, path: string): Generator<readonly [string, DocumentNode], void, void> {
   const pending = [[path, top] as const]
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     yield next
-    for (const child of next[1].children.toReversed()) pending.push([below(next[0], child.key), child])
+    for (const child of next[1].children.toReversed()) pending.push([joinKey(next[0], child.key), child])
   }
 }
 
-/** A copy in which `change` has replaced or dropped each node, children first. */
-export function rewritten(
+/** Returns a copy in which `change` has replaced or dropped each node, children first. */
+export function mapTree(
   node: DocumentNode,
   path: string,
   change: (node: DocumentNode, path: string) => DocumentNode | undefined,
 ): DocumentNode | undefined {
-  const children = node.children.flatMap((child) => rewritten(child, below(path, child.key), change) ?? [])
+  const children = node.children.flatMap((child) => mapTree(child, joinKey(path, child.key), change) ?? [])
   return change({ ...node, children }, path)
 }
 
-/** Maps are merged. Anything else, a list too, is replaced whole. */
-export function overlay(base: DocumentNode | undefined, over: DocumentNode): DocumentNode {
-  if (base?.type !== 'map' || over.type !== 'map') return over
+/** Merges maps recursively. Any other value, including a list, is replaced whole. */
+export function overlay(base: DocumentNode | undefined, overrides: DocumentNode): DocumentNode {
+  if (base?.type !== 'map' || overrides.type !== 'map') return overrides
   const children = byName(base)
-  for (const child of over.children) children.set(child.name, overlay(children.get(child.name), child))
-  return { ...over, children: [...children.values()] }
+  for (const child of overrides.children) children.set(child.name, overlay(children.get(child.name), child))
+  return { ...overrides, children: [...children.values()] }
 }
 
-export function below(directory: string, key: string): string {
+export function joinKey(directory: string, key: string): string {
   return directory === '/' ? `/${key}` : `${directory}/${key}`
 }
 
@@ -77,7 +77,7 @@ export function parentOf(path: string): string {
 }
 
 /** The path, then each directory above it, up to the root. */
-export function upFrom(path: string): string[] {
+export function selfAndAncestors(path: string): string[] {
   const paths = [path]
   for (let at = path; at !== '/' && at.includes('/'); paths.push(at)) at = parentOf(at)
   return paths

@@ -1,16 +1,16 @@
 /**
- * How formats spell numbers, booleans and null.
+ * The syntax of numbers, booleans and null in YAML, JSON and TOML.
  *
- * A key holds what was written, such as `0x1F`. It goes back into the same format unchanged, and is translated only for one that cannot say it.
+ * A key stores the original text, such as `0x1F`. It is written back unchanged, and converted only for a format that cannot express it.
  */
 import type { DocumentNode, NodeType } from './node.ts'
 
 export type TypedFormat = 'yaml' | 'json' | 'toml'
 
-/** Anything longer is text. */
+/** Longer values are always text. */
 const TYPED_CHARS_MAX = 1000
 
-/** Digits behind a leading zero are no number anywhere: readers of YAML disagree on `0644`, and `01234` is a zip code. */
+/** Digits with a leading zero are not a number in any format: YAML parsers disagree on `0644`, and `01234` may be a zip code. */
 const NUMBERS: Readonly<Record<TypedFormat, RegExp>> = {
   json: /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/,
   yaml: /^([-+]?((0|[1-9]\d*)(\.\d*)?|\.\d+)([eE][-+]?\d+)?|0x[\da-fA-F]+|0o[0-7]+|[-+]?\.(inf|Inf|INF)|\.(nan|NaN|NAN))$/,
@@ -21,7 +21,7 @@ const NULL = /^(|~|null|Null|NULL)$/
 const BARE = /^(y|n|yes|no|on|off|[-+.]?\d([: ]?[\w.+-])*)$/i
 const TOML_DATE = /^(\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[-+]\d\d:\d\d)?)?|\d\d:\d\d(:\d\d(\.\d+)?)?)$/i
 
-/** What YAML means by this text without quotes. */
+/** The type that this text has in YAML when it is unquoted. */
 export function typeInYaml(text: string): NodeType {
   if (text.length > TYPED_CHARS_MAX) return 'text'
   if (NULL.test(text)) return 'null'
@@ -30,14 +30,17 @@ export function typeInYaml(text: string): NodeType {
   return BARE.test(text) ? 'bare' : 'text'
 }
 
-/** A key keeps its type for as long as its value can have it. */
-export function typeThatFits(type: NodeType, text: string): NodeType {
+/** Returns `type` if the text is valid for that type, and `text` otherwise. */
+export function compatibleType(type: NodeType, text: string): NodeType {
   if (type === 'text' || text.length > TYPED_CHARS_MAX) return 'text'
   return typeInYaml(text) === type || (type === 'number' && NUMBERS.toml.test(text)) ? type : 'text'
 }
 
-/** The value as a format says it. What the format lacks becomes text. @param format Undefined: one that has only text. */
-export function spelled(
+/**
+ * Converts a scalar to a format's syntax. A type that the format lacks becomes text. @param format Undefined for a format that has only
+ * text.
+ */
+export function formatScalar(
   { type, text }: DocumentNode,
   format: TypedFormat | undefined,
 ): Pick<DocumentNode, 'type' | 'text'> {
@@ -53,7 +56,7 @@ export function spelled(
   return { type: type === 'bare' && format === 'toml' && TOML_DATE.test(text) ? type : 'text', text }
 }
 
-/** For a program. Whole numbers are exact. */
+/** Converts a scalar to a JavaScript value. Integers are exact. */
 export function scalarValue({ type, text }: DocumentNode): string | bigint | number | boolean | null {
   if (type === 'null') return null
   if (type === 'boolean') return text.toLowerCase() === 'true'
@@ -62,7 +65,7 @@ export function scalarValue({ type, text }: DocumentNode): string | bigint | num
   return /^-?\d+$/.test(decimal) ? BigInt(decimal) : Number(decimal.replace('inf', 'Infinity'))
 }
 
-/** As JSON has it, or `inf`, `-inf` or `nan`. No digit is lost. */
+/** Converts a number to JSON syntax, or to `inf`, `-inf` or `nan`, without losing digits. */
 function decimalOf(text: string): string {
   const plain = text.toLowerCase().replace(/^\+|_|\.(?=inf|nan)|-(?=nan)/g, '')
   if (/^0[xob]/.test(plain)) return String(BigInt(plain))

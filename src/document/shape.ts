@@ -1,22 +1,39 @@
 /**
- * What plain keys cannot say of a document: lists, order, types and names. It is one hidden key in the document's directory.
+ * Encodes and decodes a document's shape: the lists, order, types and names that plain keys cannot express.
  *
- * Owns: that key's format. Anybody who may write there can put anything into it, so what is no shape counts as none.
+ * The shape is one hidden key in the document's directory. Any client with write access can store anything there, so an invalid shape is
+ * ignored.
  */
-import { below, byName, DEPTH_MAX, type DocumentNode, isWithin, type NodeType, TYPES, upFrom, walk } from './node.ts'
+import {
+  byName,
+  DEPTH_MAX,
+  type DocumentNode,
+  isWithin,
+  joinKey,
+  type NodeType,
+  selfAndAncestors,
+  TYPES,
+  walk,
+} from './node.ts'
 
 const SHAPE_NAME = '_muster_shape'
 
-/** By the directory that they describe. */
+/** Shapes by the directory that they describe. */
 export type Shapes = ReadonlyMap<string, DocumentNode>
 
-type Row = readonly [name: string, type: NodeType, children?: readonly Row[], key?: string, isNameBare?: boolean]
+type ShapeRow = readonly [
+  name: string,
+  type: NodeType,
+  children?: readonly ShapeRow[],
+  key?: string,
+  isNameBare?: boolean,
+]
 
-/** As long as a member lets a key be. */
+/** Matches the maximum key length that a member accepts. */
 const PATH_CHARS_MAX = 4096
 
 export function shapeKey(directory: string): string {
-  return below(directory, SHAPE_NAME)
+  return joinKey(directory, SHAPE_NAME)
 }
 
 export function isShapeKey(path: string): boolean {
@@ -27,7 +44,7 @@ export function encodeShape(top: DocumentNode): string {
   return JSON.stringify({ format: 1, top: rowOf({ ...top, name: '', key: '', isNameBare: false }) })
 }
 
-function rowOf({ name, type, children, key, isNameBare }: DocumentNode): Row {
+function rowOf({ name, type, children, key, isNameBare }: DocumentNode): ShapeRow {
   if (key !== name || isNameBare) return [name, type, children.map(rowOf), key, isNameBare]
   return children.length > 0 ? [name, type, children.map(rowOf)] : [name, type]
 }
@@ -42,7 +59,7 @@ export function decodeShape(text: string | undefined): DocumentNode | undefined 
   }
 }
 
-function nodeOf([name, type, rows = [], key = name, isNameBare]: Row, depth: number, chars: number): DocumentNode {
+function nodeOf([name, type, rows = [], key = name, isNameBare]: ShapeRow, depth: number, chars: number): DocumentNode {
   const isNamed = typeof name === 'string' && typeof key === 'string' && (depth === 0 || isKey(key))
   if (!isNamed || !TYPES.includes(type) || depth > DEPTH_MAX || chars + key.length > PATH_CHARS_MAX)
     throw new RangeError('no shape')
@@ -50,14 +67,14 @@ function nodeOf([name, type, rows = [], key = name, isNameBare]: Row, depth: num
   return { name, key, isNameBare: isNameBare === true, type, text: '', children }
 }
 
-/** Whether a node may have this path below its parent. */
+/** Whether `key` is a valid path for a node, relative to its parent. */
 export function isKey(key: string): boolean {
   return key.isWellFormed() && key.split('/').every((part) => !['', '.', '..', SHAPE_NAME].includes(part))
 }
 
-/** What the nearest shape that knows a path says of it. */
+/** The node for a path, from the nearest enclosing shape that contains it. */
 export function shapeAt(shapes: Shapes, path: string): DocumentNode | undefined {
-  for (const directory of upFrom(path)) {
+  for (const directory of selfAndAncestors(path)) {
     const shape = shapes.get(directory)
     const found = shape && nodeAt(shape, directory, path)
     if (found !== undefined) return found
@@ -65,16 +82,16 @@ export function shapeAt(shapes: Shapes, path: string): DocumentNode | undefined 
   return undefined
 }
 
-export function nodeAt(node: DocumentNode, own: string, path: string): DocumentNode | undefined {
-  if (own === path) return node
-  for (const child of isWithin(own, path) ? node.children : []) {
-    const found = nodeAt(child, below(own, child.key), path)
+export function nodeAt(node: DocumentNode, nodePath: string, path: string): DocumentNode | undefined {
+  if (nodePath === path) return node
+  for (const child of isWithin(nodePath, path) ? node.children : []) {
+    const found = nodeAt(child, joinKey(nodePath, child.key), path)
     if (found !== undefined) return found
   }
   return undefined
 }
 
-/** The paths of a document whose last name begins with `_`. No listing shows them, so each has to be asked for. */
+/** The paths in a document whose last segment begins with `_`. Listings omit them, so each must be fetched separately. */
 export function* hiddenPaths(top: DocumentNode, directory: string): Generator<string, void, void> {
   for (const [path, node] of walk(top, directory)) {
     if (node === top) continue
@@ -83,24 +100,24 @@ export function* hiddenPaths(top: DocumentNode, directory: string): Generator<st
   }
 }
 
-/** `now` without what the change from `before` to `after` did to it. */
+/** Undoes the change from `before` to `after` in the shape `current`. */
 export function revertedShape(
   before: DocumentNode | undefined,
   after: DocumentNode | undefined,
-  now: DocumentNode | undefined,
+  current: DocumentNode | undefined,
 ): DocumentNode | undefined {
   const isSame = (a?: DocumentNode, b?: DocumentNode): boolean => a?.type === b?.type && a?.key === b?.key
-  if (before === undefined || !isSame(after, now)) return now
-  if (after === undefined || now === undefined || !isSame(before, after)) return before
-  const [changed, children] = [byName(after), byName(now)]
+  if (before === undefined || !isSame(after, current)) return current
+  if (after === undefined || current === undefined || !isSame(before, after)) return before
+  const [changed, children] = [byName(after), byName(current)]
   for (const child of before.children) {
     const reverted = revertedShape(child, changed.get(child.name), children.get(child.name))
     if (reverted !== undefined) children.set(child.name, reverted)
   }
-  return { ...now, children: [...children.values()] }
+  return { ...current, children: [...children.values()] }
 }
 
-/** The paths that both shapes have, with different types. No key has to change for that: `1` and `"1"` are stored alike. */
+/** The paths that are in both shapes with different types. Their keys may be unchanged, since `1` and `"1"` are stored alike. */
 export function* retypedPaths(
   before: DocumentNode | undefined,
   after: DocumentNode | undefined,
@@ -109,5 +126,5 @@ export function* retypedPaths(
   if (before === undefined || after === undefined) return
   if (before.type !== after.type) yield path
   const old = byName(before)
-  for (const child of after.children) yield* retypedPaths(old.get(child.name), child, below(path, child.key))
+  for (const child of after.children) yield* retypedPaths(old.get(child.name), child, joinKey(path, child.key))
 }

@@ -1,9 +1,9 @@
-/** A document as YAML. What was written without quotes goes back without them, so readers of YAML 1.1 and 1.2 each see what they saw before. */
+/** Converts a document to YAML. Values that were unquoted stay unquoted, so YAML 1.1 and 1.2 parsers each read them as they did before. */
 import { type ScalarTag, stringify } from 'yaml'
 import type { DocumentNode } from './node.ts'
-import { spelled, typeInYaml } from './scalars.ts'
+import { formatScalar, typeInYaml } from './scalars.ts'
 
-/** Text that goes into the file as it is. */
+/** Text that is written to the file unchanged. */
 export class Verbatim {
   readonly text: string
 
@@ -20,14 +20,14 @@ export const VERBATIM: ScalarTag = {
   stringify: ({ value }) => (value as Verbatim).text,
 }
 
-/** Some readers refuse these, or take them for the end of a line. */
+/** Some parsers reject these characters, or treat them as line breaks. */
 const UNPRINTABLE = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g
 
-/** @param hasBlocks Text of several lines becomes a block scalar. */
+/** @param hasBlocks Whether multi-line text is written as a block scalar. */
 export function yamlOf(top: DocumentNode, hasBlocks: boolean): string {
   const textOf = (text: string): unknown => {
-    const isOdd = text.search(UNPRINTABLE) !== -1 || (!hasBlocks && /[\n\t]/.test(text))
-    if (!isOdd && typeInYaml(text) === 'text' && text !== '<<' && text !== '=') return text
+    const needsEscapes = text.search(UNPRINTABLE) !== -1 || (!hasBlocks && /[\n\t]/.test(text))
+    if (!needsEscapes && typeInYaml(text) === 'text' && text !== '<<' && text !== '=') return text
     return new Verbatim(
       JSON.stringify(text).replace(UNPRINTABLE, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`),
     )
@@ -37,7 +37,7 @@ export function yamlOf(top: DocumentNode, hasBlocks: boolean): string {
   const plain = (node: DocumentNode): unknown => {
     if (node.type === 'list') return node.children.map(plain)
     if (node.type === 'map') return new Map(node.children.map((child) => [nameOf(child), plain(child)]))
-    const { type, text } = spelled(node, 'yaml')
+    const { type, text } = formatScalar(node, 'yaml')
     return type === 'text' ? textOf(text) : new Verbatim(text)
   }
   return stringify(plain(top), { customTags: [VERBATIM], compat: 'yaml-1.1', lineWidth: 0, doubleQuotedAsJSON: true })

@@ -3,7 +3,7 @@
  *
  * It is derived from the lanes, also from those whose copies are gone. So there is no second record that could disagree.
  */
-import { isWithin, rewritten } from '../document/node.ts'
+import { isWithin, mapTree } from '../document/node.ts'
 import { decodeShape, encodeShape, isShapeKey, shapeAt, shapeKey } from '../document/shape.ts'
 import type { Refusal } from './decide.ts'
 import type { State } from './records.ts'
@@ -114,7 +114,7 @@ function graftedShape(ours: Pairs, path: string, theirs: Pairs, theirPath: strin
   const shape = isWithin(theirPath, path)
     ? part && shapeAt(new Map([[theirPath, part]]), path)
     : whole &&
-      rewritten(whole, path, (node, key) =>
+      mapTree(whole, path, (node, key) =>
         key === theirPath ? part && { ...node, type: part.type, children: part.children } : node,
       )
   return shape && encodeShape(shape)

@@ -5,7 +5,7 @@
  * variable for `muster env`. All of them get the later value, so it does not matter which one a program reads.
  */
 import { collection, type DocumentNode, isCollection, overlay } from '../../document/node.ts'
-import { typeThatFits } from '../../document/scalars.ts'
+import { compatibleType } from '../../document/scalars.ts'
 import { KEYS_MAX } from './bounds.ts'
 import { LineError } from './errors.ts'
 
@@ -66,7 +66,7 @@ function withOtherSpellings(both: DocumentNode, over: DocumentNode, warn: Warn):
     }
     warn?.(`the later "${later.path}" also overrides "${path}"`)
     const { type, text } = later.node
-    return { ...node, text, type: type === 'text' ? typeThatFits(node.type, text) : type }
+    return { ...node, text, type: type === 'text' ? compatibleType(node.type, text) : type }
   })
 }
 

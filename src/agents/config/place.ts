@@ -4,7 +4,7 @@
  * A name is its key, and slashes in it make directories. Only where that key is impossible or taken is the name escaped: `/` becomes `~1`, as
  * in a JSON pointer, and `~` is appended until the key is free.
  */
-import { below, DEPTH_MAX, type DocumentNode, isCollection } from '../../document/node.ts'
+import { DEPTH_MAX, type DocumentNode, isCollection, joinKey } from '../../document/node.ts'
 import { isKey } from '../../document/shape.ts'
 import { KEYS_MAX, PATH_CHARS_MAX, refuseLongName, tooDeep, tooMany } from './bounds.ts'
 import type { Entry } from './entries.ts'
@@ -20,7 +20,7 @@ export function place(top: DocumentNode, prefix: string): { document: DocumentNo
     const parts = key.split('/', DEPTH_MAX + 1)
     if (parts.length > DEPTH_MAX) throw tooDeep(undefined)
     const way: string[] = []
-    for (const part of parts) way.push(below(way.at(-1) ?? directory, part))
+    for (const part of parts) way.push(joinKey(way.at(-1) ?? directory, part))
     for (const { length } of way) chars += length
     if (chars > PATH_CHARS_MAX) throw tooMany(undefined, PATH_CHARS_MAX, 'characters in the paths of all keys')
     const path = way.at(-1) as string
@@ -39,7 +39,7 @@ export function place(top: DocumentNode, prefix: string): { document: DocumentNo
       let key = child.name.replace(/^\/|\/$/g, '')
       for (let mark = ''; !claim(directory, key, child); mark += '~')
         key = child.name.toWellFormed().replaceAll('/', '~1') + mark
-      children[at] = { ...(isCollection(child) ? placeChildren(child, below(directory, key)) : child), key }
+      children[at] = { ...(isCollection(child) ? placeChildren(child, joinKey(directory, key)) : child), key }
     }
     return { ...node, children }
   }

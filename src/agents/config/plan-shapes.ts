@@ -7,16 +7,16 @@ import type { TxnChange } from '../../client/keys/changes.ts'
 import type { Stored } from '../../client/keys/document.ts'
 import { assemble } from '../../document/assemble.ts'
 import {
-  below,
   byName,
   type DocumentNode,
   isCollection,
   isWithin,
+  joinKey,
   type KeyValues,
-  rewritten,
+  mapTree,
   walk,
 } from '../../document/node.ts'
-import { spelled } from '../../document/scalars.ts'
+import { formatScalar } from '../../document/scalars.ts'
 import { encodeShape, hiddenPaths, nodeAt, type Shapes, shapeAt, shapeKey } from '../../document/shape.ts'
 import type { Wanted } from './source.ts'
 
@@ -36,11 +36,11 @@ export function keepSpellings(wanted: Wanted, present: Nodes): Wanted {
   const { prefix, format } = wanted
   if (wanted.document === undefined) return wanted
   const keys = new Map(wanted.keys)
-  const document = rewritten(wanted.document, prefix, (given, path) => {
+  const document = mapTree(wanted.document, prefix, (given, path) => {
     const old = present.get(path)
     if (old === undefined) return given
     const node = format === 'yaml' || old.name !== given.name ? given : { ...given, isNameBare: old.isNameBare }
-    const { type, text } = spelled(old, format)
+    const { type, text } = formatScalar(old, format)
     if (isCollection(old) || type !== node.type || text !== node.text) return node
     keys.set(path, { value: old.text })
     return { ...node, type: old.type, text: old.text }
@@ -91,7 +91,7 @@ function shapesAfter({ prefix, document }: Wanted, before: Shapes, { keys, prune
   const { type, children } = shapes.get(prefix) as DocumentNode
   for (const [directory, outer] of before) {
     if (isWithin(prefix, directory) || nodeAt(outer, directory, prefix) === undefined) continue
-    const grafted = rewritten(outer, directory, (node, path) => (path === prefix ? { ...node, type, children } : node))
+    const grafted = mapTree(outer, directory, (node, path) => (path === prefix ? { ...node, type, children } : node))
     shapes.set(directory, grafted as DocumentNode)
   }
   return shapes
@@ -107,10 +107,10 @@ function combined(old: DocumentNode, given: DocumentNode, directory: string, key
     node.key.includes('/') &&
     known.get(path)?.name.includes('/') === false &&
     own.has(node.name) &&
-    path === below(directory, node.key)
-  const named = rewritten(given, directory, (node, path) => (isPath(node, path) ? undefined : node)) as DocumentNode
+    path === joinKey(directory, node.key)
+  const named = mapTree(given, directory, (node, path) => (isPath(node, path) ? undefined : node)) as DocumentNode
   const claims = new Map(walk(named, directory))
-  const staying = rewritten(old, directory, (node, path) => {
+  const staying = mapTree(old, directory, (node, path) => {
     const isRenamed = path !== directory && node.children.length === 0 && (claims.get(path) ?? node).name !== node.name
     return keys.has(path) && !isRenamed ? node : undefined
   })

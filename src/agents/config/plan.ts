@@ -5,7 +5,7 @@
  */
 import type { TxnChange } from '../../client/keys/changes.ts'
 import { documentOf, type Stored } from '../../client/keys/document.ts'
-import { type DocumentNode, type KeyValues, parentOf, upFrom, walk } from '../../document/node.ts'
+import { type DocumentNode, type KeyValues, parentOf, selfAndAncestors, walk } from '../../document/node.ts'
 import { shapeAt } from '../../document/shape.ts'
 import type { Entry } from './entries.ts'
 import { ConfigError } from './errors.ts'
@@ -52,7 +52,7 @@ export function planApply(given: Wanted, stored: Stored, prune: boolean): Plan {
     throw new ConfigError('MUSTER_CONFIG_MISFIT', `${problem}; if you mean that, use muster rm --recursive`)
   }
   const inTheWay = [...stored.keys]
-    .filter(([key, { value }]) => value === undefined && upFrom(key).some((one) => replaced.has(one)))
+    .filter(([key, { value }]) => value === undefined && selfAndAncestors(key).some((one) => replaced.has(one)))
     .map(([key]) => key)
   const emptied = emptiedBy(new Set([...removed, ...inTheWay]), wanted, stored, isSwept)
   const written = writtenOf(wanted, stored, replaced)
@@ -101,7 +101,7 @@ function withinLists({ prefix, document }: Wanted, present: Nodes): (key: string
   const isList = ([path, { type, children }]: readonly [string, DocumentNode]): boolean =>
     type === 'list' || (present.get(path)?.type === 'list' && !children.some(({ key }) => /^\d+(\/|$)/.test(key)))
   const lists = new Set([...walk(document, prefix)].filter(isList).map(([path]) => path))
-  return (key) => upFrom(key).some((path) => lists.has(path))
+  return (key) => selfAndAncestors(key).some((path) => lists.has(path))
 }
 
 /** Where one side has a value and the other a directory. */
@@ -166,7 +166,7 @@ function keysAfter(wanted: Wanted, stored: Stored, gone: readonly string[]): Key
 
 /** A key that changes, or a directory that gains or loses one, needs no second line. */
 function unexplained(remarks: ReadonlyMap<string, string>, differences: readonly Difference[]): readonly Difference[] {
-  const explained = new Set(differences.flatMap(({ key, kind }) => (kind === 'changed' ? key : upFrom(key))))
+  const explained = new Set(differences.flatMap(({ key, kind }) => (kind === 'changed' ? key : selfAndAncestors(key))))
   return [...remarks]
     .filter(([key]) => !explained.has(key))
     .map(([key, remark]) => ({ key, kind: 'changed', before: undefined, after: undefined, remark }))

@@ -5,7 +5,7 @@
  */
 import { jsonOf } from '../../document/json.ts'
 import { type DocumentNode, isCollection } from '../../document/node.ts'
-import { spelled, type TypedFormat } from '../../document/scalars.ts'
+import { formatScalar, type TypedFormat } from '../../document/scalars.ts'
 import { yamlOf } from '../../document/yaml.ts'
 import type { EnvDialect } from './env.ts'
 import { ConfigError, LineError } from './errors.ts'
@@ -56,7 +56,7 @@ function isTyped(format: ExportFormat): format is TypedFormat {
 function readsBack(text: string, format: ExportFormat, document: DocumentNode): boolean {
   const typed = isTyped(format) ? format : undefined
   const isSame = (ours: DocumentNode, read: DocumentNode): boolean => {
-    const { type, text } = isCollection(ours) ? ours : spelled(ours, typed)
+    const { type, text } = isCollection(ours) ? ours : formatScalar(ours, typed)
     if (type !== read.type || text !== read.text || ours.children.length !== read.children.length) return false
     return ours.children.every((child, at) => {
       const other = read.children[at] as DocumentNode
@@ -94,7 +94,7 @@ function tomlPair(node: DocumentNode): string {
 function tomlValue(node: DocumentNode): string {
   if (node.type === 'list') return `[${node.children.map(tomlValue).join(', ')}]`
   if (node.type === 'map') return `{${node.children.map(tomlPair).join(', ')}}`
-  const { type, text } = spelled(node, 'toml')
+  const { type, text } = formatScalar(node, 'toml')
   return type === 'text' ? tomlString(text) : text
 }
 

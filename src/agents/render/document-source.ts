@@ -8,7 +8,14 @@ import { ApiError } from '../../client/errors.ts'
 import { readStored } from '../../client/keys/document.ts'
 import type { FollowTogetherOptions, View } from '../../client/watch/follow.ts'
 import { NoStreams } from '../../client/watch/stream.ts'
-import { type DocumentNode, isWithin, type KeyValues, parentOf, rewritten, upFrom } from '../../document/node.ts'
+import {
+  type DocumentNode,
+  isWithin,
+  type KeyValues,
+  mapTree,
+  parentOf,
+  selfAndAncestors,
+} from '../../document/node.ts'
 import { decodeShape, encodeShape, hiddenPaths, type Shapes, shapeAt, shapeKey } from '../../document/shape.ts'
 import type { AgentLog } from '../log.ts'
 import type { FeedSource, FeedView } from './feed.ts'
@@ -105,7 +112,7 @@ class FollowedDocuments {
 
   constructor(paths: readonly string[]) {
     this.#paths = paths
-    this.#shapeKeys = new Set(paths.flatMap(upFrom).map(shapeKey))
+    this.#shapeKeys = new Set(paths.flatMap(selfAndAncestors).map(shapeKey))
   }
 
   get hasShapes(): boolean {
@@ -158,7 +165,8 @@ class FollowedDocuments {
     for (const path of isOnlyOwn ? views.keys() : this.#paths) {
       const own = this.#views.get(path)
       const named = this.#hidden.get(path) ?? []
-      if (own === undefined || ![path, ...named, ...upFrom(path).map(shapeKey)].some((key) => views.has(key))) continue
+      if (own === undefined || ![path, ...named, ...selfAndAncestors(path).map(shapeKey)].some((key) => views.has(key)))
+        continue
       const nodes = named.flatMap((key) => [...(this.#views.get(key)?.nodes.values() ?? [])])
       const keys = new Map(nodes.map(({ path: key, dir, value }) => [key, dir ? undefined : value]))
       const hidden = withShape(path, this.#shapes, keys, (key) => own.nodes.has(key) || keys.has(key))
@@ -191,6 +199,6 @@ function withShape(
   const values = new Map([...keys].filter((pair): pair is [string, string] => pair[1] !== undefined))
   const whole = shapeAt(shapes, path)
   const shape =
-    whole && rewritten(whole, path, (node, key) => (node.children.length > 0 || exists(key) ? node : undefined))
+    whole && mapTree(whole, path, (node, key) => (node.children.length > 0 || exists(key) ? node : undefined))
   return shape === undefined ? values : values.set(shapeKey(path), encodeShape(shape))
 }

@@ -3,7 +3,7 @@
  *
  * It compares the read permissions of guests, and not the present keys: an import that follows its source also copies later ones.
  */
-import { upFrom } from '../../document/node.ts'
+import { selfAndAncestors } from '../../document/node.ts'
 import { TransferError } from './errors.ts'
 import type { PathMap } from './tree.ts'
 
@@ -34,7 +34,7 @@ export function refuseExposure(source: GuestRead, target: GuestRead, paths: Path
 function readableAt(patterns: readonly string[], top: string): readonly string[] {
   const inside = top === '/' ? top : `${top}/`
   // As in etcd, a guest who may read a directory may also list it recursively.
-  const ways = upFrom(top).flatMap((path) => [path, `${path}/`])
+  const ways = selfAndAncestors(top).flatMap((path) => [path, `${path}/`])
   if (patterns.some((pattern) => ways.some((path) => covers(pattern, path)))) return [inside + ANY]
   return patterns.filter((pattern) => pattern.startsWith(inside)).map((pattern) => pattern.replace(/\*$/, ANY))
 }

@@ -8,7 +8,7 @@ import pMap from 'p-map'
 import { ErrorCode } from '../../api.ts'
 import { assemble } from '../../document/assemble.ts'
 import { type DocumentValue, jsonOf, valueOfDocument } from '../../document/json.ts'
-import { type DocumentNode, isWithin, parentOf, upFrom, walk } from '../../document/node.ts'
+import { type DocumentNode, isWithin, parentOf, selfAndAncestors, walk } from '../../document/node.ts'
 import { decodeShape, hiddenPaths, type Shapes, shapeKey } from '../../document/shape.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import { type NodeJson, treeTooLarge } from './node.ts'
@@ -117,7 +117,7 @@ class Reading implements Stored {
     this.index = index
     this.top = node
     for (const child of node?.nodes ?? []) this.#collect(child)
-    await this.#readShapes(upFrom(prefix))
+    await this.#readShapes(selfAndAncestors(prefix))
     if (node?.dir !== true) return
     const directories = [...this.keys].flatMap(([key, { value, expires }]) =>
       value === undefined && !expires ? key : [],

@@ -4,7 +4,7 @@
  * Owns: telling it from what running programs write there: keys with a TTL, keys in a directory with one, and the directories for them.
  */
 
-import { isWithin, upFrom } from '../../document/node.ts'
+import { isWithin, selfAndAncestors } from '../../document/node.ts'
 import { ApiError } from '../errors.ts'
 import { indexOf } from '../watch/watch.ts'
 import type { Keys } from './keys.ts'
@@ -25,7 +25,7 @@ export async function newestChange(client: Keys, path: string, search: Search = 
   const { except = [], signal } = search
   const expiring = new Map<string, boolean>([['/', false]])
   const isInExpiring = async (key: string): Promise<boolean> => {
-    for (const directory of upFrom(key).slice(1)) {
+    for (const directory of selfAndAncestors(key).slice(1)) {
       if (!isWithin(path, directory)) break
       if (!expiring.has(directory)) expiring.set(directory, await hasTtl(client, directory, signal))
       if (expiring.get(directory) === true) return true

@@ -3,7 +3,7 @@
  *
  * Their names are no secret from whoever may read the document's shape. Other hidden keys stay hidden.
  */
-import { parentOf, upFrom } from '../../document/node.ts'
+import { parentOf, selfAndAncestors } from '../../document/node.ts'
 import { decodeShape, hiddenPaths, isShapeKey, shapeKey } from '../../document/shape.ts'
 import { changesPermanentKey, type Event } from '../../store/events/event.ts'
 import type { Keyspace } from '../../store/tree/keyspace.ts'
@@ -39,7 +39,7 @@ export class DocumentKeys {
   }
 
   #isVisible(key: string): boolean {
-    const way = upFrom(key)
+    const way = selfAndAncestors(key)
     for (const directory of way) {
       const text = this.#read.has(directory) ? undefined : this.#tree.find(shapeKey(directory))?.value
       if (text !== undefined) this.#read.add(directory)

@@ -5,7 +5,7 @@
  * another item moves into its place. Only a comparison of the complete list shows that.
  */
 
-import { below, type DocumentNode, parentOf, upFrom } from '../../document/node.ts'
+import { type DocumentNode, joinKey, parentOf, selfAndAncestors } from '../../document/node.ts'
 import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/shape.ts'
 import type { KeyCondition } from '../../store/commands/command.ts'
 import { changesPermanentKey } from '../../store/events/event.ts'
@@ -43,7 +43,7 @@ export async function touchedLists(change: PastChange, tree: Tree, past: Past): 
     if (node === undefined || !touched.has(path)) return
     described.add(path)
     if (node.type === 'list') lists.add(path)
-    else for (const child of node.children) visit(child, below(path, child.key))
+    else for (const child of node.children) visit(child, joinKey(path, child.key))
   }
   for (const path of touched) {
     const key = shapeKey(path)
@@ -52,7 +52,7 @@ export async function touchedLists(change: PastChange, tree: Tree, past: Past): 
   }
   // `muster apply` writes no shape for a user who may not, and stored documents may be older than shapes.
   for (const path of isTransaction ? touched : []) if (!described.has(path) && isNumbered(path, tree)) lists.add(path)
-  return [...lists].filter((list) => !upFrom(list).some((path) => path !== list && lists.has(path)))
+  return [...lists].filter((list) => !selfAndAncestors(list).some((path) => path !== list && lists.has(path)))
 }
 
 export async function oldItems(lists: readonly string[], index: number, past: Past): Promise<OldKeys> {
@@ -104,13 +104,13 @@ async function changedAfter(index: number, matters: (key: string) => boolean, pa
 
 function listFinder(lists: readonly string[]): (key: string) => string | undefined {
   const all = new Set(lists)
-  return (key) => upFrom(key).find((path) => all.has(path))
+  return (key) => selfAndAncestors(key).find((path) => all.has(path))
 }
 
 /** Its names are 0, 1 and so on, without a gap. */
 function isNumbered(path: string, tree: Tree): boolean {
   const size = tree.find(path)?.children?.size ?? 0
-  for (let at = 0; at < size; at += 1) if (tree.find(below(path, `${at}`)) === undefined) return false
+  for (let at = 0; at < size; at += 1) if (tree.find(joinKey(path, `${at}`)) === undefined) return false
   return size > 0
 }
 

@@ -1,6 +1,6 @@
 /** The template function `document`: the keys below a path with the lists, order and types that `muster apply` was given. */
 import { assemble } from '../../../document/assemble.ts'
-import { type DocumentNode, isCollection, isWithin, parentOf, upFrom, walk } from '../../../document/node.ts'
+import { type DocumentNode, isCollection, isWithin, parentOf, selfAndAncestors, walk } from '../../../document/node.ts'
 import { scalarValue } from '../../../document/scalars.ts'
 import { decodeShape, isShapeKey } from '../../../document/shape.ts'
 import { type Budget, CHAR_BYTES, type Limits } from '../template/budget.ts'
@@ -53,7 +53,8 @@ export function documentFunction(
     budget.spend(scope?.followed.length ?? 0)
     const isFollowed = scope?.followed.some((one) => isWithin(path, one)) ?? true
     if (keys.size === 0 && !isFollowed && !missingIsEmpty) throw new FunctionError(`key does not exist: ${path}`)
-    const isInDocument = keys.get(path) !== undefined && upFrom(path).some((one) => shapes.get(one) !== undefined)
+    const isInDocument =
+      keys.get(path) !== undefined && selfAndAncestors(path).some((one) => shapes.get(one) !== undefined)
     const own = described.get(path)
     if (keys.size > 0 && !isFollowed && !isInDocument && own === undefined)
       throw new FunctionError(`the lists and types of ${path} are not known: add it to the keys of the resource`)
