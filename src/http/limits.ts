@@ -1,85 +1,95 @@
 /**
- * The bounds of the client API, each with what happens when it is reached.
+ * The limits of the client API, with their units and defaults.
  *
- * Owns: names, units and defaults. Who enforces a limit is named beside it; those of `node:http` are set in `server.ts`.
+ * Each comment states what happens beyond the limit, and names the file that enforces it. The limits enforced by `node:http` are set in
+ * `connections/listeners.ts`.
  */
 export interface HttpLimits {
-  /** Bytes of a form. One more: error 210 `http: POST too large`, and the rest is thrown away. `request/body.ts`. */
+  /** The size of a request body. If exceeded: error 210 `http: POST too large`, and the rest is discarded. `request/body.ts`. */
   readonly bodyBytesMax: number
-  /** Bytes of a value in UTF-8; 0: as many as a form has room for. More: error 209. `keys/key-limits.ts`. */
+  /** The size of a value in UTF-8. 0 allows any value that fits into a body. If exceeded: error 209. `keys/key-limits.ts`. */
   readonly valueBytesMax: number
-  /** Bytes of all forms that are being received or wait for their turn, small ones aside. More: error 300. `request/body.ts`. */
+  /** The total size of all bodies that are being received or queued, except small ones. If exceeded: error 300. `request/body.ts`. */
   readonly bodiesBytesMax: number
-  /** Bytes of large forms whose writes are carried out at a time; a longer one is alone. More wait. `keys/large-work.ts`. */
+  /**
+   * The total size of the large writes in progress. A write that exceeds it runs alone. Further writes are queued.
+   * `keys/large-write-queue.ts`.
+   */
   readonly largeBytesMax: number
-  /** Milliseconds for which they wait. Longer: error 300. `keys/large-work.ts`. */
+  /** How long a large write may be queued. If exceeded: error 300. `keys/large-write-queue.ts`. */
   readonly largeWaitMsMax: number
-  /** Bytes of a request's line and headers. More: 431, and the connection closes. `node:http`. */
+  /** The size of the request line and headers. If exceeded: 431, and the connection is closed. `node:http`. */
   readonly headBytesMax: number
   /**
-   * Bytes of a key in UTF-8, and names in it; for a POST with the name that it will make. More: error 209. Each directory on
-   * the way to a key has a record and a row of its own with its whole path, so what a key costs grows with its depth times
-   * its length. `keys/key-limits.ts`.
+   * The size of a key in UTF-8, and its number of path segments. For a POST, both include the generated name. If exceeded: error 209. Each
+   * ancestor directory has its own record and row with its full path, so a key's cost grows with its depth times its length.
+   * `keys/key-limits.ts`.
    */
   readonly keyBytesMax: number
   readonly keySegmentsMax: number
-  /** Open connections of all listeners together. One more is closed at once. `connections/connection-limit.ts`. */
+  /** Open connections, across all listeners. Further connections are closed immediately. `connections/connection-limit.ts`. */
   readonly connectionsMax: number
-  /** Files that this process may have open. When a connection gets one of the last: a line in the log. `connections/connection-limit.ts`. */
+  /**
+   * The process's limit of open files. A warning is logged when a connection gets one of the last descriptors.
+   * `connections/connection-limit.ts`.
+   */
   readonly openFilesMax: number
-  /** The same as `connectionsMax` for all listeners that serve metrics only. */
+  /** Like `connectionsMax`, for the listeners that serve only metrics. */
   readonly metricsConnectionsMax: number
   /**
-   * Requests that may wait on one connection for the answers to those before, beside what one more read brings. More: nothing is read
-   * from it until there are fewer; meanwhile it is not seen when the client goes away. `connections/pipelining.ts`.
+   * Pipelined requests queued on one connection, not counting those in one more read. At the limit, reading pauses until the queue shrinks,
+   * and a disconnect goes unnoticed during that time. `connections/pipelining.ts`.
    */
   readonly pipelinedMax: number
-  /** Watches waiting or streaming. One more: error 300. `keys/watch.ts`. And blocking queries; one more: 429. `consul/waiters.ts`. */
+  /** Open watches (if exceeded: error 300, `keys/watch.ts`), and open blocking queries (if exceeded: 429, `consul/blocked-queries.ts`). */
   readonly watchersMax: number
-  /** Writes and quorum reads waiting for their answer. One more: error 300. `keys/handler.ts`. */
+  /** Writes and quorum reads in flight. If exceeded: error 300. `keys/handler.ts`. */
   readonly inFlightMax: number
   /**
-   * Requests waiting for locks of 0.4. One more: error 300. Each that waits writes twice in its TTL, but no more than twice a second.
+   * Requests waiting for an etcd 0.4 lock. If exceeded: error 300. Each waiter writes twice per TTL, but at most twice a second.
    * `etcd/legacy/locks.ts`.
    */
   readonly locksMax: number
   /**
-   * Listings being rendered at a time. One more: error 300. `keys/handler.ts`. And requests that wait for a digest; one more:
-   * 503. `muster/status.ts`.
+   * Listings rendered concurrently (if exceeded: error 300, `keys/handler.ts`), and requests waiting for a digest (if exceeded: 503,
+   * `muster/status.ts`).
    */
   readonly listingsMax: number
   /**
-   * Passwords that wait to be hashed: those of logins that are not remembered, and new ones. One more: error 300, and 503 at
-   * `/v2/auth` and `/v2/members`. `auth/logins.ts`, which has bounds for one client address besides.
+   * Passwords waiting to be hashed, from uncached logins and password changes. If exceeded: error 300, or 503 at `/v2/auth` and
+   * `/v2/members`. `auth/logins.ts`, which also has limits per client address.
    */
   readonly passwordsWaitingMax: number
-  /** Exports being rendered at a time, and snapshots being sent. One more: 503. `muster/export.ts`, `muster/snapshot.ts`. */
+  /** Concurrent exports, and concurrent snapshots. If exceeded: 503. `muster/export.ts`, `muster/snapshot.ts`. */
   readonly exportsMax: number
-  /** Bytes of answers of Consul's API that are being rendered or sent; equal ones count once. More: 503. `consul/shared-bodies.ts`. */
-  readonly catalogBytesMax: number
-  /** Keys in one answer of Consul's key-value API. More: 413. `consul/kv.ts`. */
-  readonly consulKeysMax: number
-  /** Bytes of such answers that are kept for the next request, and as many of small listings. More: the oldest go. `response/kept-bodies.ts`. */
-  readonly keptBytesMax: number
-  /** Searches of the history at a time, for `history` and `revert`. One more: error 300. `changes/past.ts`. */
-  readonly historyReadsMax: number
   /**
-   * Bytes that may wait in this process for one slow stream. More: it gets the rest from the history, as it reads.
-   * `keys/fan-out.ts`.
+   * The total size of the Consul API responses being rendered or sent. Identical responses count once. If exceeded: 503.
+   * `consul/shared-bodies.ts`.
    */
+  readonly catalogBytesMax: number
+  /** Keys in one response of Consul's key-value API. If exceeded: 413. `consul/kv.ts`. */
+  readonly consulKeysMax: number
+  /**
+   * The size of the cache of Consul API responses, and also of the cache of small listings. The oldest are evicted.
+   * `response/body-cache.ts`.
+   */
+  readonly keptBytesMax: number
+  /** Concurrent history searches, for `history` and `revert`. If exceeded: error 300. `changes/history-reader.ts`. */
+  readonly historyReadsMax: number
+  /** Bytes buffered for one slow stream. Further events are sent from the history as the client reads. `keys/fan-out.ts`. */
   readonly streamBufferBytesMax: number
   /**
-   * Milliseconds from a request's first byte (the first request: from the opening of its connection) to the end of its head.
-   * Later: 408, and the connection closes. `node:http`.
+   * The time from a request's first byte to the end of its headers. For the first request it starts when the connection opens. If exceeded:
+   * 408, and the connection is closed. `node:http`.
    */
   readonly headMsMax: number
-  /** Milliseconds from a request's first byte to the end of its body. Later: the same. `node:http`. */
+  /** The time from a request's first byte to the end of its body. If exceeded: 408, and the connection is closed. `node:http`. */
   readonly requestMsMax: number
-  /** Milliseconds between looks for requests that are too slow. `node:http`. */
-  readonly slowLookMs: number
-  /** Milliseconds for which a client may leave an answer unread. Later: the connection closes. `response/send.ts`, `keys/listing.ts`. */
+  /** How often `headMsMax` and `requestMsMax` are checked. `node:http`. */
+  readonly timeoutCheckIntervalMs: number
+  /** How long a client may leave a response unread. If exceeded, the connection is closed. `response/send.ts`, `keys/listing.ts`. */
   readonly stallMsMax: number
-  /** Milliseconds that all listings and digests together may hold the loop before others get a turn. `keys/slices.ts`. */
+  /** How long all listings and digests together may block the event loop before they yield. `keys/time-slicer.ts`. */
   readonly sliceMsMax: number
 }
 
@@ -109,7 +119,7 @@ export const HTTP_LIMITS: HttpLimits = {
   streamBufferBytesMax: 1024 * 1024,
   headMsMax: 60_000,
   requestMsMax: 300_000,
-  slowLookMs: 5_000,
+  timeoutCheckIntervalMs: 5_000,
   stallMsMax: 120_000,
   sliceMsMax: 5,
 }

@@ -1,40 +1,39 @@
 /**
- * What a member answers while it loads its data or waits for the others: that it does, and why.
+ * The HTTP server that runs while a member loads its data or waits for other members. It reports the loading progress until the main server
+ * takes over its listeners. `server/start/loading.ts` decides when to start it and supplies the progress.
  *
- * Owns: these answers, and their listeners until the member's own server takes them over. Leaves to others: when it is worth listening
- * early, and what is told (`server/start/loading.ts`).
- *
- * Keys are refused as during an election (500 with 301), which libraries for etcd take for something that passes: the Go client goes on with
- * the next member, Patroni tries again. Each connection ends with its answer, so that nobody stays with a member that does not serve.
+ * Key requests fail as they do during an election (500 with error 301), which etcd client libraries treat as temporary: the Go client moves
+ * on to the next member, and Patroni retries. Each connection is closed after its response, so that no client stays attached to a member
+ * that is not serving.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ERRORS, ErrorCode } from '../api.ts'
 import type { Log } from '../platform/logger.ts'
-import { onlyHosts } from './access/host-whitelist.ts'
+import { withHostCheck } from './access/host-whitelist.ts'
 import { metricsOnly } from './access/metrics-only.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
 import { VERSION } from './etcd/health.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
 import { sendEarly } from './response/send.ts'
 
-/** How far a member is that does not serve yet. */
-export interface Loading {
+/** The startup progress of a member that is not serving yet. */
+export interface LoadingProgress {
   readonly phase: 'reading' | 'joining' | 'catchingUp'
-  /** Rows of its data that were read. */
+  /** The number of data rows read so far. */
   readonly rows: number
-  /** Of all of them, from 0 to 1. */
+  /** The fraction of rows read, from 0 to 1. */
   readonly share: number
-  /** The same for people, with what it waits for. Any client may read it, without a login. */
+  /** A human-readable description of the progress and of what the member is waiting for. It is shown to unauthenticated clients too. */
   readonly sentence: string
 }
 
-/** A member that has read its data and finds no majority. It may be the only one that is left, so an operator can look at it. */
-export interface Stranded {
-  /** The fields of `/muster/v1/status` that say who it is and how far its data go. */
+/** A member that has loaded its data but cannot reach a quorum. It may be the only survivor, so operators can inspect it and back it up. */
+export interface QuorumlessMember {
+  /** Returns the fields of `/muster/v1/status` that identify the member and show how recent its data is. */
   status(): object
-  /** Its own server, for `/muster/v1/snapshot`. */
-  answer(request: IncomingMessage, response: ServerResponse): void
+  /** Passes a request for `/muster/v1/snapshot` to the member's main server. */
+  handleRequest(request: IncomingMessage, response: ServerResponse): void
 }
 
 export interface LoadingServerOptions {
@@ -46,36 +45,36 @@ export interface LoadingServerOptions {
   readonly name: string
   /** muster's own version. */
   readonly version: string
-  readonly loading: () => Loading
-  readonly stranded?: () => Stranded | undefined
+  readonly loading: () => LoadingProgress
+  readonly stranded?: () => QuorumlessMember | undefined
 }
 
 const JSON_TYPE = ['Content-Type', 'application/json']
 const TEXT = ['Content-Type', 'text/plain; version=0.0.4; charset=utf-8']
 
-/** Serves in the place of a member. */
+/** Stands in for the member's main server during startup. */
 export class LoadingServer {
   readonly clients: Listeners
-  /** Where only metrics and health will be served. */
+  /** The listeners that serve only metrics and health. */
   readonly metrics: Listeners
 
   constructor(options: LoadingServerOptions) {
     const limits = { ...HTTP_LIMITS, ...options.limits }
-    const answer = (request: IncomingMessage, response: ServerResponse): void => {
+    const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
       const stranded = options.stranded?.()
       if (stranded !== undefined && request.url?.split('?', 1)[0] === '/muster/v1/snapshot') {
         response.shouldKeepAlive = false
-        stranded.answer(request, response)
+        stranded.handleRequest(request, response)
         return
       }
-      const { status, pairs, body } = answerTo(request.url ?? '/', options)
+      const { status, pairs, body } = responseFor(request.url ?? '/', options)
       sendEarly(response, status, pairs, request.method === 'HEAD' ? '' : body)
     }
     const { log, makeSecureServer } = options
     const parts = {
       log,
       makeSecureServer,
-      listener: onlyHosts(options.hostWhitelist, answer, { ownNames: options.ownNames }),
+      listener: withHostCheck(options.hostWhitelist, handleRequest, { ownNames: options.ownNames }),
     }
     this.clients = new Listeners({ ...parts, limits })
     this.metrics = new Listeners({
@@ -85,13 +84,13 @@ export class LoadingServer {
     })
   }
 
-  /** Ends what nobody has taken over. */
+  /** Closes the listeners that have not been taken over. */
   async close(): Promise<void> {
     await Promise.all([this.clients.close(0), this.metrics.close(0)])
   }
 }
 
-function answerTo(
+function responseFor(
   url: string,
   { name, version, loading, stranded }: LoadingServerOptions,
 ): { readonly status: number; readonly pairs: readonly string[]; readonly body: string } {

@@ -1,8 +1,8 @@
 /**
- * What the routes need from the member behind them; nothing more.
+ * The interfaces through which the routes use the member. `server/clients/member-port.ts` implements them on top of the replica, and tests
+ * use a fake.
  *
- * Owns: the port that `server/clients/member-port.ts` fills from the replica and that tests fill with a fake. Answers come by callback,
- * not promise: the write path spends one closure per request.
+ * Results are delivered by callback and not by promise, so that a write allocates only one closure.
  */
 
 import type { MemberJson, StoreStatsJson } from '../api.ts'
@@ -15,8 +15,8 @@ import type { Keyspace } from '../store/tree/keyspace.ts'
 import type { Node } from '../store/tree/node.ts'
 import type { WatchHub } from '../store/watches/watch.ts'
 
-/** The world got in the way; see `replica/ports.ts` for what each code promises. */
-export interface Refusal {
+/** A request failed for an operational reason, such as a timeout or overload. `replica/ports.ts` documents the guarantees of each code. */
+export interface ClusterRefusal {
   readonly ok: false
   readonly condition:
     | 'MUSTER_NO_LEADER'
@@ -25,39 +25,41 @@ export interface Refusal {
     | 'MUSTER_TIMEOUT_CONNECTION_LOST'
     | 'MUSTER_OVERLOADED'
     | 'MUSTER_NO_SPACE'
-    /** Not applied: the store would outgrow the memory of a member. */
+    /** The write was not applied, because the store would exceed a member's memory. */
     | 'MUSTER_NO_MEMORY'
     | 'MUSTER_STOPPED'
   /** With `MUSTER_OVERLOADED`: the name of the limit that was reached. */
   readonly limit?: string
 }
 
-/** What a write ends in: the store's answer, or a condition of the world. Tell them apart by `'condition' in answer`. */
-export type WriteAnswer = Outcome | Refusal
+/** The result of a write: the store's outcome, or an operational failure. Distinguish them with `'condition' in result`. */
+export type ClusterWriteResult = Outcome | ClusterRefusal
 
-/** The store index of a renewal, and what stands at each of its paths. Those with a TTL were renewed. */
-export interface Renewed {
+/** A committed renewal: its store index, and the node at each of its paths. The nodes that have a TTL were renewed. */
+export interface RenewSuccess {
   readonly ok: true
   readonly index: number
   readonly found: readonly (Node | undefined)[]
 }
 
-/** What a renewal ends in. The only failure is error 110, from its fence. */
-export type RenewAnswer = Renewed | CommandFailure | Refusal
+/** The result of a renewal. The only store failure is error 110, from its fence. */
+export type ClusterRenewResult = RenewSuccess | CommandFailure | ClusterRefusal
 
-/** The store as routes see it. The objects may be replaced when a snapshot is installed: never keep them. */
+/** The routes' view of the store. Do not hold on to its objects: they may be replaced when a snapshot is installed. */
 export interface StoreView {
   readonly tree: Keyspace
   readonly watchers: WatchHub
-  /** Users, roles, and whether requests are judged by them. */
+  /** Users, roles, and whether authentication is enabled. */
   readonly auth: AuthSource & Pick<AuthTable, 'writtenAt'>
   readonly storeIndex: number
   /** The end of the gap, if a forced recovery has skipped this store index. */
   gapAround(index: number): number | undefined
   countGet(ok: boolean): void
   /**
-   * A digest of tree, marks and members at this moment; equal at equal applied index. Each `next` does a millisecond of work
-   * or so, the last returns it. Takes references to the whole tree at once: for operators and tests, one at a time.
+   * Computes a digest of the tree, marks and members as they are now. It is equal on all members at the same applied index.
+   *
+   * Each `next` does about a millisecond of work, and the last one returns the digest. It takes references to the whole tree at once, so it
+   * is meant for operators and tests, one run at a time.
    */
   digestSteps(): Generator<void, string, void>
 }
@@ -92,12 +94,12 @@ export interface FollowerStats {
   readonly success: number
 }
 
-/** This member's part in raft, for `/debug/vars`. */
+/** This member's Raft state, for `/debug/vars`. */
 export interface RaftView {
-  /** For whom it voted in this term. */
+  /** The member that it voted for in this term. */
   readonly vote: string | undefined
   readonly lastIndex: number
-  /** On a leader every other member; else empty. */
+  /** On the leader, the replication progress of every other member. Empty on other members. */
   readonly progress: readonly {
     readonly id: string
     readonly matchIndex: number
@@ -106,87 +108,92 @@ export interface RaftView {
   }[]
 }
 
-/** What went between this member and another one since it started. */
+/** The traffic between this member and one peer since this member started. */
 export interface PeerTraffic {
   readonly id: string
-  /** Whether this member is connected to it. */
+  /** Whether this member is connected to the peer. */
   readonly active: boolean
   readonly sentBytes: number
   readonly receivedBytes: number
-  /** Messages that were dropped on their way to it. */
+  /** Outgoing messages to the peer that were dropped. */
   readonly droppedMessages: number
 }
 
-/** What came of a change of the members. `failed`: it was not made as far as is known, and `why` tells the client what to do. */
-export type MemberChangeAnswer =
+/** The result of a membership change. `failed` means that the change was not made, as far as is known, and `why` is advice for the client. */
+export type MembershipChangeResult =
   | { readonly ok: true }
   | { readonly ok: false; readonly reason: 'idExists' | 'peerUrlExists' | 'idRemoved' | 'idNotFound' | 'denied' }
   | { readonly ok: false; readonly reason: 'failed'; readonly why: string }
 
 /** Runs a quorum read, and checks the caller's access by its result. `done` gets undefined if the change may be proposed. */
-export type Authorize = (done: (refusal: Refusal | 'denied' | undefined) => void) => void
+export type Authorize = (done: (refusal: ClusterRefusal | 'denied' | undefined) => void) => void
 
-/** Changes of the members. Each `done` is called once: when this member has applied the change, or when it is not made. */
+/** Membership changes. Each `done` is called once: when this member has applied the change, or when the change has failed. */
 export interface MemberChangesPort {
-  /** A new member. `peerUrls` are sorted. */
+  /** Adds a member. `peerUrls` must be sorted. */
   add(
     peerUrls: readonly string[],
     done: (
-      answer: { readonly ok: true; readonly member: MemberJson } | Extract<MemberChangeAnswer, { readonly ok: false }>,
+      result:
+        | { readonly ok: true; readonly member: MemberJson }
+        | Extract<MembershipChangeResult, { readonly ok: false }>,
     ) => void,
     authorize: Authorize,
   ): void
-  /** Other peer URLs for a member. `id` is canonical, but it need not be there; `peerUrls` are sorted. */
+  /** Replaces a member's peer URLs. `id` is in canonical form but may be unknown. `peerUrls` must be sorted. */
   update(
     id: string,
     peerUrls: readonly string[],
-    done: (answer: MemberChangeAnswer) => void,
+    done: (result: MembershipChangeResult) => void,
     authorize: Authorize,
   ): void
-  remove(id: string, done: (answer: MemberChangeAnswer) => void, authorize: Authorize): void
+  remove(id: string, done: (result: MembershipChangeResult) => void, authorize: Authorize): void
 }
 
-/** Something that is wrong with the member; see `replica/health/alarms.ts`. */
+/** An active alarm of the member. See `replica/health/alarms.ts`. */
 export interface AlarmView {
   readonly code: string
-  /** The member is healthy all the same. */
+  /** Set if the member still counts as healthy. */
   readonly isWarning?: true
   /** One sentence for the operator. */
   readonly text: string
 }
 
-/** Everything that a member holds at one index, as a file. */
-export interface SavedState {
-  /** The store index at which it stands. */
+/** A backup file of the member's complete state at one index. */
+export interface BackupStream {
+  /** The store index of the backup. */
   readonly index: number
-  /** The file's bytes. Begin to read them in any case: past events are kept on the disk until they end or are left. */
+  /** The file's contents. Always start iterating: past events are pinned on disk until the iteration finishes or is abandoned. */
   readonly bytes: AsyncIterable<Buffer>
 }
 
-/** How old the data of a member may be. */
+/** How stale a member's data may be. */
 export interface FreshnessView {
-  /** It has all that was acknowledged so many milliseconds ago. */
+  /** The member has every write that was acknowledged this many milliseconds ago. */
   readonly ageMs: number
-  /** That is too long ago: clients should ask another member. */
+  /** Whether `ageMs` is so high that clients should use another member. */
   readonly isStale: boolean
 }
 
-/** Whatever waits for the cluster. Routes reach it only through their permit (`access/permit.ts`), so none can skip the check of access. */
+/**
+ * The operations that wait for consensus. Routes reach them only through their permit (`access/permit.ts`), so no route can skip
+ * authorization.
+ */
 export interface ConsensusPort {
   /**
-   * Proposes a command. `done` is called exactly once, maybe before this returns (when refused at once).
+   * Proposes a command. `done` is called exactly once, synchronously if the command is refused immediately.
    *
-   * @param author Who asks for it. Its events then have that, and the time.
-   * @param fence If the command does not pass it, the outcome is error 110 and nothing has changed.
+   * @param author The requester. If given, the command's events record the author and the time.
+   * @param fence If the command does not pass the fence, the outcome is error 110 and nothing is changed.
    */
-  write(command: Command, done: (answer: WriteAnswer) => void, author?: string, fence?: Fence): void
-  /** Begins TTLs anew, in an entry that other requests may share. */
-  renew(renewal: Renewal, done: (answer: RenewAnswer) => void): void
-  /** Calls `done` once the store may be read linearizably (undefined), or with what got in the way. */
-  quorumRead(done: (refusal: Refusal | undefined) => void): void
+  write(command: Command, done: (result: ClusterWriteResult) => void, author?: string, fence?: Fence): void
+  /** Restarts TTLs, in a log entry that other renewals may share. */
+  renew(renewal: Renewal, done: (result: ClusterRenewResult) => void): void
+  /** Calls `done` with undefined once the store may be read linearizably, or with the reason for the failure. */
+  quorumRead(done: (refusal: ClusterRefusal | undefined) => void): void
 }
 
-/** The member behind the routes. */
+/** The member, as the routes see it. */
 export interface MemberPort {
   /** Lower-case hex without leading zeros. */
   readonly clusterId: string
@@ -197,47 +204,50 @@ export interface MemberPort {
   readonly raftTerm: number
   /** Raft index up to which this member has applied the log. */
   readonly appliedIndex: number
-  /** Writes and quorum reads that wait for their answer. */
+  /** The number of writes and quorum reads in flight. */
   readonly waiting: number
   /** Leader changes that this member has seen. */
   readonly leaderChanges: number
-  /** The replicated clock as this member knows it now, for the remaining `ttl` of a node. Milliseconds. */
+  /** This member's estimate of the replicated clock, used for a node's remaining `ttl`. */
   clockNowMs(): number
   /** Wall time, for `expiration`. Milliseconds. */
   wallNowMs(): number
-  /** The random id of the cluster's founding, if it has one. */
+  /** The random id of this cluster incarnation, if it has one. */
   readonly founding?: string | undefined
   /** Random ids of the members' data directories, by member id. */
   readonly disks?: Readonly<Record<string, string>>
-  /** The events below a store index that this member still has, newest first. Read them to the end, or leave the loop. */
-  readPast(index: number): AsyncIterable<readonly Event[]>
+  /** Returns the retained events below a store index, newest first. The caller must iterate to the end or break out of the loop. */
+  readHistory(index: number): AsyncIterable<readonly Event[]>
   readonly freshness: FreshnessView
   members(): readonly MemberJson[]
-  /** Another number whenever that list may have changed. */
+  /** Changes whenever the result of `members()` may have changed. */
   readonly membersVersion: number
-  /** Ids of those among them that do not vote yet. */
+  /** Returns the ids of the members that do not vote yet. */
   learners(): readonly string[]
-  /** Bytes of the data directory a moment ago; undefined: not known yet. */
+  /** The most recently measured size of the data directory, or undefined before the first measurement. */
   readonly dataBytes: number | undefined
   readonly memberChanges: MemberChangesPort
   /** Id of the leader, or undefined during an election. */
   leader(): string | undefined
   /** Whether a leader is known and reachable; for `/health`. */
   healthy(done: (ok: boolean) => void): void
-  /** What is wrong with it. Empty: nothing that is known. */
+  /** Returns the active alarms. */
   alarms(): readonly AlarmView[]
   selfStats(): SelfStats
-  /** Per follower, when this member leads; else undefined. */
+  /** Returns statistics for each follower, or undefined if this member is not the leader. */
   leaderStats(): readonly FollowerStats[] | undefined
   storeStats(): StoreStatsJson
   raftView(): RaftView
   peerTraffic(): readonly PeerTraffic[]
-  /** All keys were read out to the end, hidden ones too: somebody keeps a copy. */
-  exported(): void
-  /** When that happened last; 0: not since this member started. Milliseconds since 1970. */
+  /** Records that a client has read a complete copy of all keys, including hidden ones. */
+  recordExport(): void
+  /** The time of the last `recordExport` in milliseconds since 1970, or 0 if there was none since this member started. */
   readonly exportedWallMs: number
-  /** Opens what it holds now. Rejects when the disk does not give it, or the member stops. */
-  openSavedState(): Promise<SavedState>
-  /** Metrics in Prometheus text form. @param mayRead The directories that the asker may read beside those of guests. */
+  /** Opens a backup of the current state. Rejects if the disk cannot be read or the member stops. */
+  openSavedState(): Promise<BackupStream>
+  /**
+   * Returns the metrics in Prometheus text format.
+   * @param mayRead Whether the caller may read a directory, in addition to those that guests may read.
+   */
   metricsText(mayRead?: (directory: string) => boolean): Promise<string>
 }

@@ -1,7 +1,5 @@
 /**
- * The server of one member's clients.
- *
- * Owns: putting its parts together, and in which order they end. Leaves to others: listening (listeners), requests (routing/).
+ * The HTTP server for one member's clients. It assembles the listeners, routes and limits, and shuts them down in order.
  */
 
 import type { Duplex } from 'node:stream'
@@ -11,77 +9,77 @@ import { type Metrics, RequestMeter } from '../platform/metrics.ts'
 import { Audit } from './access/audit.ts'
 import { Cors, type CorsOption } from './access/cors.ts'
 import { Guard } from './access/guard.ts'
-import { bindsEveryClient, onlyHosts } from './access/host-whitelist.ts'
+import { restrictsAllClients, withHostCheck } from './access/host-whitelist.ts'
 import { metricsOnly } from './access/metrics-only.ts'
 import { EventStreams } from './changes/event-streams.ts'
 import { ClientTable } from './clients/client-table.ts'
 import { SharedLimit } from './clients/shared-limit.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
-import { Waiters } from './consul/waiters.ts'
+import { BlockedQueries } from './consul/blocked-queries.ts'
 import { registerMemberMetrics } from './etcd/metrics.ts'
-import { plainHandler } from './fast-path/handler.ts'
+import { createFastPathHandler } from './fast-path/handler.ts'
 import { KeysHandler } from './keys/handler.ts'
-import { LargeWork } from './keys/large-work.ts'
-import { Slices } from './keys/slices.ts'
+import { LargeWriteQueue } from './keys/large-write-queue.ts'
+import { TimeSlicer } from './keys/time-slicer.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
 import type { LoadingServer } from './loading-server.ts'
 import type { ConsensusPort, MemberPort } from './ports.ts'
 import type { OptionalResources } from './routing/app.ts'
 import { buildApp } from './routing/app.ts'
 import type { RouteContext } from './routing/context.ts'
-import { type Listener, requestListener } from './routing/request-listener.ts'
+import { type HttpListener, requestListener } from './routing/request-listener.ts'
 
 export interface HttpServerOptions extends OptionalResources {
   readonly member: MemberPort & ConsensusPort
   readonly log: Log
   /** Default: `log`. */
   readonly auditLog?: Log
-  /** Whether routes that tell of the member need a login too. */
+  /** Whether the routes that describe the member require authentication too. */
   readonly requireLogin?: boolean
   /** Authentication cannot be disabled through this member. */
   readonly enforceLogin?: boolean
-  /** Those not given are `HTTP_LIMITS`. */
+  /** Overrides for `HTTP_LIMITS`. */
   readonly limits?: Partial<HttpLimits>
-  /** Origins that browsers may come from: `'*'`, or a list compared as it stands. Undefined: no CORS headers (as etcd 2.3). */
+  /** The allowed CORS origins: `'*'`, or a list that is compared verbatim. If undefined, no CORS headers are sent, as in etcd 2.3. */
   readonly cors?: CorsOption
-  /** The member's metrics: requests are counted there, and what the port tells is registered. */
+  /** The member's metrics. The server counts requests there and registers the member's gauges. */
   readonly metrics?: Metrics
   /** muster's own version, shown at `/muster/v1/status`. */
   readonly version?: string
-  /** Makes the server behind an https URL, told what `node:http` is told. Missing: https URLs cannot be listened at. */
+  /** Creates the server for an https URL, from the same options as `node:http`. Without it, https URLs are not supported. */
   readonly makeSecureServer?: MakeSecureServer
-  /** Names under which clients may ask without TLS. With `*`: any. Missing or empty: any, except for browsers without a login. */
+  /** The `Host` values allowed without TLS. `*` allows any. If missing or empty, only unauthenticated browsers are restricted. */
   readonly hostWhitelist?: readonly string[]
-  /** Names under which those browsers may ask, beside the machine's. */
+  /** The host names that unauthenticated browsers may use, in addition to the machine's name. */
   readonly ownNames?: readonly string[]
   readonly hasCertificateFor?: (name: string) => boolean
-  /** Whether clients at https URLs show certificates that were checked, so that the common name in one may name a user. */
+  /** Whether client certificates at https URLs are verified, so that a certificate's common name may identify a user. */
   readonly clientCertAuth?: boolean
 }
 
 /** Serves the v2 API of one member. One object, any number of listeners. */
 export class HttpServer {
-  /** Answers a request that came in at another server's port. */
-  readonly answer: Listener
+  /** Handles a request that another server has accepted. */
+  readonly handleRequest: HttpListener
   readonly app: FastifyInstance
   readonly #keys: KeysHandler
   readonly #streams: EventStreams
-  readonly #waiters: Waiters
+  readonly #waiters: BlockedQueries
   readonly #listeners: Listeners
-  /** Where only metrics and health are served. */
+  /** The listeners that serve only metrics and health. */
   readonly #metricsListeners: Listeners
-  /** Ends requests that may wait for long. */
-  readonly #end = new AbortController()
+  /** Ends long-running requests. */
+  readonly #shutdown = new AbortController()
   #closing: Promise<void> | undefined
 
   constructor(options: HttpServerOptions) {
     const { member, log } = options
     const limits = { ...HTTP_LIMITS, ...options.limits }
     const cors = new Cors(options.cors)
-    const clients = new ClientTable(log, this.#end.signal)
-    const share = (limit: keyof HttpLimits): SharedLimit => new SharedLimit(limits[limit], limit, clients)
-    const budget = share('bodiesBytesMax')
-    const audit = new Audit(options.auditLog ?? log, this.#end.signal)
+    const clients = new ClientTable(log, this.#shutdown.signal)
+    const createLimit = (limit: keyof HttpLimits): SharedLimit => new SharedLimit(limits[limit], limit, clients)
+    const budget = createLimit('bodiesBytesMax')
+    const audit = new Audit(options.auditLog ?? log, this.#shutdown.signal)
     const context: RouteContext = {
       audit,
       requireLogin: options.requireLogin ?? false,
@@ -91,18 +89,18 @@ export class HttpServer {
       limits,
       budget,
       clients,
-      share,
+      createLimit,
       guard: new Guard({ member, audit, limits, clients, clientCertAuth: options.clientCertAuth ?? false }),
       meter: options.metrics?.requests ?? new RequestMeter(),
       version: options.version ?? '0.0.0',
-      slices: new Slices(limits.sliceMsMax),
-      inFlight: share('inFlightMax'),
-      large: new LargeWork(limits, budget),
-      closing: this.#end.signal,
+      slices: new TimeSlicer(limits.sliceMsMax),
+      inFlight: createLimit('inFlightMax'),
+      large: new LargeWriteQueue(limits, budget),
+      closing: this.#shutdown.signal,
     }
     this.#keys = new KeysHandler(context)
     this.#streams = new EventStreams(context)
-    this.#waiters = new Waiters(share('watchersMax'))
+    this.#waiters = new BlockedQueries(createLimit('watchersMax'))
     if (options.metrics !== undefined) registerMemberMetrics(options.metrics, member, () => this.watchers)
     this.app = buildApp(context, { ...options, keys: this.#keys, streams: this.#streams, waiters: this.#waiters })
     options.metrics?.counter(
@@ -116,89 +114,95 @@ export class HttpServer {
       () => audit.failedLogins,
     )
     const route = requestListener(cors, this.app.routing, () => this.#closing !== undefined)
-    const front: Listener = (request, response) => {
-      clients.asked(request.socket)
+    const front: HttpListener = (request, response) => {
+      clients.recordRequest(request.socket)
       route(request, response)
     }
-    this.answer = (request, response) => void this.app.ready().then(() => front(request, response))
+    this.handleRequest = (request, response) => void this.app.ready().then(() => front(request, response))
     const hosts = options.hostWhitelist ?? []
-    const listener = onlyHosts(hosts, front, {
+    const listener = withHostCheck(hosts, front, {
       ownNames: options.ownNames,
       hasCertificateFor: options.hasCertificateFor,
       checkLogin: (request, done) => context.guard.identify(request, ({ user }) => done(user !== undefined)),
       cors,
     })
     const parts = { limits, log, clients, makeSecureServer: options.makeSecureServer, answersHalfClosed: true }
-    // Others are told apart by headers that a plain request has no use for.
-    const isPlain = !bindsEveryClient(hosts) && (options.cors === undefined || options.cors.length === 0)
-    const servePlain = isPlain ? plainHandler(this.#keys, this.#streams, context) : undefined
-    this.#listeners = new Listeners({ ...parts, listener, servePlain })
+    // The fast path ignores the `Host` and `StateOrigin` headers, which a host whitelist and CORS need.
+    const usesFastPath = !restrictsAllClients(hosts) && (options.cors === undefined || options.cors.length === 0)
+    const serveFastPath = usesFastPath ? createFastPathHandler(this.#keys, this.#streams, context) : undefined
+    this.#listeners = new Listeners({ ...parts, listener, servePlain: serveFastPath })
     this.#metricsListeners = new Listeners({
       ...parts,
-      // Apart: whoever watches a member gets in also when clients have all of their connections.
+      // A separate limit, so that monitoring can connect even when clients have used up their connections.
       limits: { ...limits, connectionsMax: limits.metricsConnectionsMax },
       listener: metricsOnly(listener),
     })
   }
 
   /**
-   * Listens at every URL, or at none: when one fails the others are closed again and its error is thrown. May be called again
-   * for more.
-   * @param urls `http:`, and `https:` where `makeSecureServer` was given; port 0 takes any free port.
+   * Listens on all URLs or on none: if one fails, the others are closed and its error is thrown. May be called again to add URLs.
+   * @param urls `http:` URLs, or `https:` if `makeSecureServer` was given. Port 0 selects any free port.
    */
   async listen(urls: readonly URL[]): Promise<void> {
     await this.app.ready()
     await this.#listeners.listen(urls)
   }
 
-  /** Listens like `listen`, for nothing but `/metrics` and `/health`. */
+  /** Like `listen`, but serves only `/metrics` and `/health`. */
   async listenForMetrics(urls: readonly URL[]): Promise<void> {
     await this.app.ready()
     await this.#metricsListeners.listen(urls)
   }
 
-  /** Goes on at the addresses where `early` has served so far. */
+  /** Takes over the listening sockets of the loading server. */
   async takeOver(early: LoadingServer): Promise<void> {
     await this.app.ready()
     await this.#metricsListeners.takeOver(early.metrics)
     await this.#listeners.takeOver(early.clients)
   }
 
-  /** Where this server listens for clients, with true ports, in the order in which it was told to. */
+  /** Returns the client URLs with their actual ports, in the order in which they were given. */
   addresses(): readonly URL[] {
     return this.#listeners.addresses()
   }
 
-  /** Connections of clients that are open. */
+  /** The number of open client connections. */
   get connections(): number {
     return this.#listeners.connections
   }
 
-  /** Watches that wait or stream. */
+  /** The number of open watches, event streams and blocking queries. */
   get watchers(): number {
     return this.#keys.watches.count + this.#streams.count + this.#waiters.count
   }
 
-  /** This member is stale, and whoever waits for a change should go to another. Streams are told; plain watches can only be closed. */
-  sendWaitersAway(): void {
+  /**
+   * Called when this member becomes stale, so that waiting clients fail over. Event streams are notified, blocking queries return, and v2
+   * watches are closed.
+   */
+  onStale(): void {
     this.#keys.watches.closeAll()
     this.#streams.flushAll()
-    this.#waiters.lookAgain()
+    this.#waiters.checkAll()
   }
 
-  /** Streams hear that the list of members has changed. */
+  /** Notifies the event streams that the member list has changed. */
   membersChanged(): void {
     this.#streams.flushAll()
   }
 
-  /** One more connection for clients, from within this process. @returns the client's end. @throws Error when nobody is served. */
+  /**
+   * Opens an in-process client connection.
+   * @returns The client's end of the connection.
+   * @throws Error if the server is not listening.
+   */
   connect(): Duplex {
     return this.#listeners.connect()
   }
 
   /**
-   * Stops accepting, closes idle connections and those of watches, answers what is in flight, and closes the rest after
-   * `graceMs`. Safe to call twice.
+   * Stops accepting connections, closes idle connections and watches, and lets requests in flight finish. The remaining connections are
+   * closed after `graceMs`. Safe to call twice.
    */
   close(graceMs: number): Promise<void> {
     this.#closing ??= this.#close(graceMs)
@@ -210,7 +214,7 @@ export class HttpServer {
     this.#keys.watches.closeAll()
     this.#streams.end()
     this.#waiters.end()
-    this.#end.abort()
+    this.#shutdown.abort()
     await Promise.all(closed)
   }
 }

@@ -87,7 +87,7 @@ test('readers and streams leave a member that says that it is stale', async () =
   await eventually('the stream', () => stuck.server.watchers === 1)
   await current.ask('PUT', '/v2/keys/k', 'value=new')
   stuck.member.freshness = { ageMs: 6000, isStale: true }
-  stuck.server.sendWaitersAway()
+  stuck.server.onStale()
   expect((await views.next()).value.nodes.get('/k').value).toBe('new')
   const reader = open()
   expect(await reader.get('/k')).toMatchObject({ value: 'new' })

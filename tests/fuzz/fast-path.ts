@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import { Duplex } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import fc from 'fast-check'
-import { PlainReader } from '../../src/http/fast-path/request.ts'
+import { FastPathParser } from '../../src/http/fast-path/request.ts'
 import { keyIn, parseTarget } from '../../src/http/request/target.ts'
 import { damaged, type Properties, pumped, soup } from './target.ts'
 
@@ -81,7 +81,7 @@ async function readByNode(packets: readonly string[]) {
   return found
 }
 
-async function agree(reader: PlainReader, text: string): Promise<void> {
+async function agree(reader: FastPathParser, text: string): Promise<void> {
   const ours = reader.read(Buffer.from(text, 'latin1'))
   if (ours === undefined || ours.missingBytes > MISSING_BYTES_MAX) return
   const whole = text + 'x'.repeat(ours.missingBytes ?? 0)
@@ -111,7 +111,7 @@ export const properties: Properties = {
   'Node.js reads the same requests from one connection': fc.asyncProperty(
     fc.array(fc.oneof(request, damaged(request, PIECES)), { minLength: 1, maxLength: 3 }),
     async (packets) => {
-      const reader = new PlainReader()
+      const reader = new FastPathParser()
       for (const text of packets) await agree(reader, text)
     },
   ),
@@ -119,6 +119,6 @@ export const properties: Properties = {
     const heads = ['Host: a\r\nContent-Type', 'Host: a\r\nOrigin', 'Host: a\r\nUser-Agent', 'Host']
     const packets = heads.map((head) => `PUT /v2/keys/a HTTP/1.1\r\n${head}: ${text}\r\n\r\n`)
     for (const packet of [...packets, `GET /v2/keys${text} HTTP/1.1\r\nHost: a\r\n\r\n`])
-      new PlainReader().read(Buffer.from(packet, 'latin1'))
+      new FastPathParser().read(Buffer.from(packet, 'latin1'))
   }),
 }

@@ -110,7 +110,7 @@ export class SimLogins {
     const { authorization, revokedAt } = login
     const write = this.#random.chance(0.5)
     const guard = this.#guardOf(member, replica)
-    const caller = guard.identifyAtOnce({ socket: SOCKET, authorization })
+    const caller = guard.identifySync({ socket: SOCKET, authorization })
     const permit = caller && guard.permit(caller)
     if (permit?.require((now) => now.may({ key: KEY, write, recursive: false })) !== true) return
     this.#count += 1

@@ -3,7 +3,7 @@
 import { globSync, readFileSync, rmSync } from 'node:fs'
 import fc from 'fast-check'
 import { afterAll, vi } from 'vitest'
-import { correctDate } from '../../src/http/response/date.ts'
+import { setClockOffset } from '../../src/http/response/date.ts'
 import { takeCost } from './cost.ts'
 import { useCheapHashes } from './hashes.ts'
 import { finishFile } from './scratch.ts'
@@ -24,7 +24,7 @@ afterAll(finishFile)
 // The next file may run in this process.
 afterAll(() => {
   vi.restoreAllMocks().useRealTimers().unstubAllEnvs().unstubAllGlobals()
-  correctDate(0)
+  setClockOffset(0)
 })
 
 // A child that is killed while it writes its coverage leaves half a file, which would end the run.

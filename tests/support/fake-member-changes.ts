@@ -1,13 +1,13 @@
 /**
  * The members of a cluster that a test says what becomes of: it notes what was asked, and answers as told.
  */
-import type { Authorize, MemberChangeAnswer, MemberChangesPort } from '../../src/http/ports.ts'
+import type { Authorize, MemberChangesPort, MembershipChangeResult } from '../../src/http/ports.ts'
 
 export const ADDED_ID = 'abc123'
 
 export class FakeMemberChanges implements MemberChangesPort {
   /** What the next change ends in. */
-  answer: MemberChangeAnswer = { ok: true }
+  answer: MembershipChangeResult = { ok: true }
   readonly asked: (readonly unknown[])[] = []
 
   add(peerUrls: readonly string[], done: Parameters<MemberChangesPort['add']>[1], authorize: Authorize): void {
@@ -19,17 +19,17 @@ export class FakeMemberChanges implements MemberChangesPort {
   update(
     id: string,
     peerUrls: readonly string[],
-    done: (answer: MemberChangeAnswer) => void,
+    done: (answer: MembershipChangeResult) => void,
     authorize: Authorize,
   ): void {
     this.#change(['update', id, peerUrls], authorize, done)
   }
 
-  remove(id: string, done: (answer: MemberChangeAnswer) => void, authorize: Authorize): void {
+  remove(id: string, done: (answer: MembershipChangeResult) => void, authorize: Authorize): void {
     this.#change(['remove', id], authorize, done)
   }
 
-  #change(change: readonly unknown[], authorize: Authorize, done: (answer: MemberChangeAnswer) => void): void {
+  #change(change: readonly unknown[], authorize: Authorize, done: (answer: MembershipChangeResult) => void): void {
     authorize((refusal) => {
       if (refusal === 'denied') return done({ ok: false, reason: 'denied' })
       this.asked.push(change)

@@ -5,15 +5,15 @@
 import { ErrorCode, type MemberJson, type StoreStatsJson } from '../../src/api.ts'
 import type {
   AlarmView,
+  BackupStream,
+  ClusterRefusal,
+  ClusterWriteResult,
   ConsensusPort,
   FollowerStats,
   MemberPort,
   PeerTraffic,
   RaftView,
-  Refusal,
-  SavedState,
   SelfStats,
-  WriteAnswer,
 } from '../../src/http/ports.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import { LEVEL_BASE } from '../../src/store/commands/feature-level.ts'
@@ -37,7 +37,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
   /** Both clocks go from here. */
   elapsedMs = 60_000
   /** What writes and quorum reads are refused with; undefined: they are done. */
-  refusal: Refusal['condition'] | undefined
+  refusal: ClusterRefusal['condition'] | undefined
   /** Writes and quorum reads wait in `held` until `release`. */
   holds = false
   leads = true
@@ -89,11 +89,11 @@ export class FakeMember implements MemberPort, ConsensusPort {
     return WALL_MS - 60_000 + this.elapsedMs
   }
 
-  write(command: Command, done: (answer: WriteAnswer) => void, author?: string, fence = UNCONDITIONAL): void {
+  write(command: Command, done: (answer: ClusterWriteResult) => void, author?: string, fence = UNCONDITIONAL): void {
     const signed = author !== undefined ? { ...command, by: { timeMs: this.wallNowMs(), author } } : command
     this.#soon(() => {
       if (this.refusal !== undefined) done(refusalOf(this.refusal))
-      else done(this.apply({ ...signed, fence }) as WriteAnswer)
+      else done(this.apply({ ...signed, fence }) as ClusterWriteResult)
     })
   }
 
@@ -106,19 +106,19 @@ export class FakeMember implements MemberPort, ConsensusPort {
   }
 
   /** It never saves, so all its events are in memory. */
-  async *readPast(index: number): AsyncIterable<readonly Event[]> {
+  async *readHistory(index: number): AsyncIterable<readonly Event[]> {
     yield this.store
       .unsavedEvents()
       .filter((event) => event.index < index)
       .reverse()
   }
 
-  quorumRead(done: (refusal: Refusal | undefined) => void): void {
+  quorumRead(done: (refusal: ClusterRefusal | undefined) => void): void {
     this.#soon(() => done(this.refusal === undefined ? undefined : refusalOf(this.refusal)))
   }
 
   /** Applies a command as the next entry. */
-  apply(command: Command): WriteAnswer | undefined {
+  apply(command: Command): ClusterWriteResult | undefined {
     this.#raftIndex += 1
     return this.store.apply({ index: this.#raftIndex, term: TERM, stampMs: this.elapsedMs }, command)
   }
@@ -135,7 +135,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
   }
 
   /** Three pieces, and no file that anybody could read. */
-  async openSavedState(): Promise<SavedState> {
+  async openSavedState(): Promise<BackupStream> {
     const { storeIndex: index, savedPieces: pieces } = this
     return {
       index,
@@ -201,7 +201,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
     return this.raft
   }
 
-  exported(): void {
+  recordExport(): void {
     this.exportedWallMs = this.wallNowMs()
   }
 
@@ -220,6 +220,6 @@ export class FakeMember implements MemberPort, ConsensusPort {
 }
 
 /** As a replica refuses: an overload names its limit. */
-function refusalOf(condition: Refusal['condition']): Refusal {
+function refusalOf(condition: ClusterRefusal['condition']): ClusterRefusal {
   return { ok: false, condition, ...(condition === 'MUSTER_OVERLOADED' ? { limit: 'waitingBytesMax' } : {}) }
 }

@@ -1,8 +1,8 @@
 /**
- * The audit log: lines of the member's log that have the field `audit`.
+ * The audit log: rate-limited lines in the member's log that have the field `audit`.
  *
- * Owns: their fields, and their rate. Failed logins have a bound of their own, so that a stranger cannot crowd out what an administrator
- * did. Nothing here is a secret: tokens appear by id, and the name of a failed login only if it is a user's, since people type passwords there.
+ * Failed logins have a separate limit, so that an unauthenticated client cannot crowd out administrators' actions. No secrets are logged:
+ * tokens appear by id, and a failed login's user name only if that user exists, since people type passwords there by mistake.
  */
 
 import type { AccessChangeJson } from '../../api.ts'
@@ -11,10 +11,10 @@ import type { Caller } from './caller.ts'
 
 export const AUDIT_LIMITS = {
   windowMs: 10_000,
-  /** Lines in a window. Further ones are counted, and one line tells how many. */
+  /** The most lines per window. Further lines are counted and reported in one summary line. */
   actionsMax: 2000,
   failuresMax: 20,
-  /** Of a text, and of a list, in a line. */
+  /** The longest string, and the longest list, in a line. */
   charsMax: 200,
   itemsMax: 20,
 }
@@ -23,19 +23,19 @@ export interface FailedLogin {
   readonly address: string
   readonly reason: string
   readonly user?: string | undefined
-  /** Its id. */
+  /** The token's id. */
   readonly token?: string | undefined
 }
 
-type Fields = Readonly<Record<string, string | number | readonly string[] | undefined>>
+type AuditFields = Readonly<Record<string, string | number | readonly string[] | undefined>>
 
 export class Audit {
-  /** Since the start. */
+  /** The total since startup. */
   failedLogins = 0
   readonly #log: Log
   #window: NodeJS.Timeout | undefined
   #actions = 0
-  /** Those of this window that have a line. A repetition gets none. */
+  /** The failed logins already logged in this window. Repeats are not logged again. */
   readonly #failures = new Set<string>()
   #omittedFailures = 0
 
@@ -44,14 +44,14 @@ export class Audit {
     closing.addEventListener('abort', () => this.#endWindow())
   }
 
-  /** @param isConfirmed False: the cluster did not answer, so it may have happened. */
-  action(caller: Caller, audit: string, fields: Fields = {}, isConfirmed = true): void {
+  /** @param isConfirmed False if the cluster did not respond, so that the action may or may not have happened. */
+  action(caller: Caller, audit: string, fields: AuditFields = {}, isConfirmed = true): void {
     this.#beginWindow()
     this.#actions += 1
     if (this.#actions > AUDIT_LIMITS.actionsMax) return
     const who = { by: caller.author, token: caller.token?.id, address: caller.address }
     const outcome = isConfirmed ? 'done' : 'unconfirmed'
-    this.#log.info(bounded({ audit, ...who, ...fields, outcome }), `audit: ${audit}`)
+    this.#log.info(truncateFields({ audit, ...who, ...fields, outcome }), `audit: ${audit}`)
   }
 
   changes(caller: Caller, changes: readonly AccessChangeJson[], isConfirmed: boolean): void {
@@ -67,7 +67,7 @@ export class Audit {
     if (this.#failures.has(key) || this.#failures.size >= AUDIT_LIMITS.failuresMax) this.#omittedFailures += 1
     else {
       this.#failures.add(key)
-      this.#log.info(bounded({ audit: 'login.failed', ...login }), 'audit: login.failed')
+      this.#log.info(truncateFields({ audit: 'login.failed', ...login }), 'audit: login.failed')
     }
   }
 
@@ -89,13 +89,13 @@ export class Audit {
   }
 }
 
-function bounded(fields: Fields): object {
+function truncateFields(fields: AuditFields): object {
   const { charsMax, itemsMax } = AUDIT_LIMITS
-  const short = (text: string): string => (text.length > charsMax ? `${text.slice(0, charsMax)}…` : text)
+  const truncate = (text: string): string => (text.length > charsMax ? `${text.slice(0, charsMax)}…` : text)
   const entries = Object.entries(fields).map(([name, value]) => {
-    if (typeof value !== 'object') return [name, typeof value === 'string' ? short(value) : value]
+    if (typeof value !== 'object') return [name, typeof value === 'string' ? truncate(value) : value]
     const more = value.length > itemsMax ? [`and ${value.length - itemsMax} more`] : []
-    return [name, value.length === 0 ? undefined : [...value.slice(0, itemsMax).map(short), ...more]]
+    return [name, value.length === 0 ? undefined : [...value.slice(0, itemsMax).map(truncate), ...more]]
   })
   return Object.fromEntries(entries)
 }

@@ -1,4 +1,4 @@
-/** Whoever makes a request, and what they may do. */
+/** The identity of the client that made a request, and its permissions. */
 
 import type { Socket } from 'node:net'
 import type { KeyAccessRequest, Privilege } from '../../auth/access.ts'
@@ -11,46 +11,53 @@ import { AccessUnconfirmed, Rejection } from '../routing/errors.ts'
 import { verifiedCommonName } from './client-certificate.ts'
 
 /**
- * - `reader`: a user or a guest. The route then asks for each key.
- * - `writer`: the same, if they may write any key at all.
- * - `user`: anybody but a guest.
- * - `backup`, `monitor`: root, or a user with the built-in role for that.
+ * The access level that a route requires.
+ * - `reader`: any user or guest. The route then checks each key.
+ * - `writer`: a user or guest with write permission on at least one key.
+ * - `user`: any authenticated user.
+ * - `backup`, `monitor`: root, or a user with the corresponding built-in role.
  * - `root`: a user with the role root.
  */
 export type Access = 'reader' | 'writer' | 'user' | Privilege | 'root'
 
 /**
  * - `unchecked`: authentication is disabled.
- * - `busy`: so many logins wait to be checked that this one was not.
- * - `unconfirmed`: they would be denied, by records that may be out of date.
+ * - `wrong`: the credentials are invalid.
+ * - `busy`: the credentials were not checked, because the queue of logins is full.
+ * - `unconfirmed`: the caller would be denied, but by auth records that may be out of date.
  */
-export type Identity = User | 'guest' | 'unchecked' | 'wrong' | 'busy' | 'unconfirmed'
+export type CallerIdentity = User | 'guest' | 'unchecked' | 'wrong' | 'busy' | 'unconfirmed'
 
-/** What a request identifies itself with. */
-export interface Credentials {
-  /** It may have a client certificate. */
+/** The credentials of a request. */
+export interface RequestCredentials {
+  /** The connection, which may have a client certificate. */
   readonly socket: Socket
-  /** The header `Authorization`; empty where there is none. */
+  /** The `Authorization` header, or an empty string. */
   readonly authorization: string
 }
 
-/** Under the records of one moment. A `Permit` keeps it current. */
-export class Caller implements Credentials {
-  readonly identity: Identity
-  /** The request has `X-Muster-Login: explain`, as those of our client do. Others are denied exactly as etcd denies them. */
-  asksWhy = false
-  /** Why their token was refused. */
+/** A caller as identified under one version of the auth records. A `Permit` keeps it current. */
+export class Caller implements RequestCredentials {
+  readonly identity: CallerIdentity
+  /** Whether the request has `X-Muster-Login: explain`, which our client sends. Other requests are denied exactly as in etcd. */
+  wantsDenialReason = false
+  /** The reason why the token was rejected. */
   tokenFault: string | undefined
   readonly socket: Socket
   readonly authorization: string
-  /** The index of the records that identified them. */
+  /** The index of the auth records that identified the caller. */
   readonly authIndex: number
-  /** Undefined: they have not logged in with one. */
+  /** Undefined if the caller did not authenticate with a token. */
   readonly token: Token | undefined
   readonly #records: AuthRecords
   #fence: Fence | undefined
 
-  constructor(identity: Identity, { socket, authorization }: Credentials, records: AuthRecords, token?: Token) {
+  constructor(
+    identity: CallerIdentity,
+    { socket, authorization }: RequestCredentials,
+    records: AuthRecords,
+    token?: Token,
+  ) {
     this.token = token
     this.identity = identity
     this.socket = socket
@@ -67,20 +74,20 @@ export class Caller implements Credentials {
     return this.socket.remoteAddress ?? ''
   }
 
-  /** For the history: the user, or the name in the certificate, or else the address. */
+  /** The author recorded in the history: the user, or else the certificate's common name, or else the address. */
   get author(): string {
     return this.user?.user ?? verifiedCommonName(this.socket) ?? clientOf(this.socket)
   }
 
-  /** For their writes. Read it only while the records are still at `authIndex`. */
+  /** The fence for the caller's writes. Read it only while the auth records are still at `authIndex`. */
   get fence(): Fence {
     this.#fence ??= fenceOf(this.#records, this.user, this.token)
     return this.#fence
   }
 
-  /** Takes over what the same request asked for when it was identified earlier. */
+  /** Copies the request's preferences from an earlier identification of the same request. */
   inherit(earlier: Caller): this {
-    this.asksWhy = earlier.asksWhy
+    this.wantsDenialReason = earlier.wantsDenialReason
     return this
   }
 
@@ -92,17 +99,17 @@ export class Caller implements Credentials {
   }
 
   /**
-   * `/app` together with `/app/*` covers a recursive request for `/app`. etcd refuses that, and allows the same request for `/app/`. So
-   * this opens nothing new, and whoever may be a client of etcd still gets etcd's answer.
+   * Permissions on both `/app` and `/app/*` cover a recursive request for `/app`. etcd denies that request but allows the same one for
+   * `/app/`, so this grants nothing new. Clients that may be etcd clients still get etcd's behavior.
    */
   #mayWholeDirectory(user: User, { key, write, recursive }: KeyAccessRequest): boolean {
-    if (!recursive || (this.token === undefined && !this.asksWhy)) return false
-    const may = (asked: string, isRecursive: boolean): boolean =>
-      userMayAccess(this.#records, user, { key: asked, write, recursive: isRecursive })
+    if (!recursive || (this.token === undefined && !this.wantsDenialReason)) return false
+    const may = (path: string, isRecursive: boolean): boolean =>
+      userMayAccess(this.#records, user, { key: path, write, recursive: isRecursive })
     return may(key, false) && may(`${key}/`, true)
   }
 
-  /** Undefined: they have that access. */
+  /** Returns the error to respond with, or undefined if the caller has this access level. */
   rejection(access: Access): Rejection | AccessUnconfirmed | undefined {
     if (this.identity === 'unconfirmed') return new AccessUnconfirmed()
     if (this.identity === 'busy') return new Rejection('passwordsWaitingMax')

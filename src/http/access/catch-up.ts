@@ -1,23 +1,23 @@
 /**
- * Finds out, before a request is denied, whether this member has all users, roles and tokens.
+ * Confirms, before a request is denied, that this member has the latest users, roles and tokens.
  *
- * Owns: that denials cost the cluster one linearizable read at a time, however many there are. Whoever comes during one shares the next,
- * since the one under way may have begun before their token was made. So nobody waits for more than two, and a read has a timeout.
+ * Only one linearizable read runs at a time, however many requests are denied. Requests that arrive during a read share the next one, since
+ * the running read may have started before their token was created. So a request waits for at most two reads, each of which has a timeout.
  */
 import type { MemberPort } from '../ports.ts'
 
-type Member = Pick<MemberPort, 'healthy' | 'freshness'>
+type CatchUpMember = Pick<MemberPort, 'healthy' | 'freshness'>
 
-export class CatchUp {
-  readonly #member: Member
+export class AuthCatchUp {
+  readonly #member: CatchUpMember
   #last = Promise.resolve(true)
   #next: Promise<boolean> | undefined
 
-  constructor(member: Member) {
+  constructor(member: CatchUpMember) {
     this.#member = member
   }
 
-  /** @returns whether the member now has all that was acknowledged before this call. */
+  /** @returns Whether the member now has every write that was acknowledged before this call. */
   confirm(): Promise<boolean> {
     if (this.#member.freshness.isStale) return Promise.resolve(false)
     this.#next ??= this.#last.then(() => {

@@ -1,22 +1,19 @@
 /**
- * The common name in a client's certificate.
- *
- * Owns: looking it up once for each connection, and only where the certificate was checked. Leaves to others: whether such a name
- * is a user's (guard).
+ * Reads the common name of a verified client certificate, once per connection. `guard.ts` maps the name to a user.
  */
 import type { Socket } from 'node:net'
 import type { PeerCertificate } from 'node:tls'
 
-/** What is asked of a TLS socket. */
+/** The parts of a TLS socket that are used here. */
 interface SecureSocket {
   readonly authorized: boolean
   getPeerCertificate(): Partial<PeerCertificate>
 }
 
-/** Empty: there is none. */
+/** The cached name for each socket. An empty string means that there is none. */
 const names = new WeakMap<Socket, string>()
 
-/** The name in the certificate of whoever is at the other end, itself and none of its issuers'; undefined: none that was verified. */
+/** Returns the common name of the client's own certificate, never that of an issuer. Undefined if there is no verified certificate. */
 export function verifiedCommonName(socket: Socket): string | undefined {
   let name = names.get(socket)
   if (name === undefined) {

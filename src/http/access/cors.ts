@@ -1,19 +1,17 @@
 /**
- * Which origins browsers may come from.
- *
- * Owns: the three headers that etcd sends. Leaves to others: sending them.
+ * Selects the CORS headers for a response. They are the same three headers that etcd sends.
  */
 import type { IncomingMessage } from 'node:http'
 
-/** `'*'`, or origins compared as they stand; undefined: none. */
+/** The allowed origins: `'*'`, a list that is compared verbatim, or undefined for none. */
 export type CorsOption = '*' | readonly string[] | undefined
 
-/** Header pairs, flat: name, value, name, value. */
+/** Headers as a flat array: name, value, name, value. */
 export type HeaderPairs = readonly string[]
 
 const NONE: HeaderPairs = []
 
-/** Finds the CORS headers of each answer. */
+/** Looks up the CORS headers for each response. */
 export class Cors {
   readonly #always: HeaderPairs | undefined
   readonly #byOrigin = new Map<string, HeaderPairs>()
@@ -24,7 +22,7 @@ export class Cors {
     else for (const origin of option) this.#byOrigin.set(origin, pairsFor(origin))
   }
 
-  /** The headers for the answer to a request; empty when its origin is not allowed. */
+  /** Returns the CORS headers for a request, or an empty array if its origin is not allowed. */
   pairs(request: IncomingMessage): HeaderPairs {
     if (this.#always !== undefined) return this.#always
     const origin = request.headers.origin

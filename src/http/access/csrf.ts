@@ -1,20 +1,20 @@
 /**
- * Changes that a page of another site asks for, in the browser of somebody who can reach this member.
+ * Detects cross-site request forgery (CSRF): writes that another site's page sends through the browser of a user who can reach this member.
  *
- * Owns: telling them apart. A form of any page may be sent to any address, without a question to that address first, and its answer need
- * not be read to do harm. Browsers say where a request comes from; programs that are none say nothing of it.
+ * Any page can submit a form to any address without a preflight, and can do harm without reading the response. Browsers send headers that
+ * reveal a request's origin. Other clients do not send them.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 
-/** @param isAllowed whether `--cors` has the page's origin. */
+/** @param isAllowed Whether `--cors` lists the page's origin. */
 export function isFromAnotherSite({ method, headers }: IncomingMessage, isAllowed: boolean): boolean {
   if (method === 'GET' || method === 'HEAD' || method === 'OPTIONS' || isAllowed) return false
-  // Only sent over TLS and to this machine itself.
+  // Browsers send this header only over TLS or to localhost.
   const site = headers['sec-fetch-site']
   if (site !== undefined) return site !== 'same-origin' && site !== 'none'
   const { origin, host } = headers
   if (origin === undefined) return false
-  // A proxy that asks under another name says which one it was; a page cannot set that header without a question first.
+  // A proxy that rewrites `Host` puts the original in `X-Forwarded-Host`. A page cannot set that header without a preflight.
   const name = origin.replace(/^https?:\/\//, '')
   return name !== host && name !== headers['x-forwarded-host'] && consoleHostOf(headers) === undefined
 }

@@ -1,15 +1,15 @@
-/** The headers that tell a refused caller why. The bodies stay etcd's, which has one error for all causes. */
+/** Builds the headers that explain why a request was denied. The bodies stay the same as in etcd, which has one error for all causes. */
 import { BUILT_IN_ROLES } from '../../api.ts'
 import type { KeyAccessRequest } from '../../auth/access.ts'
 import type { Access, Caller } from './caller.ts'
 
-/** Proxies allow a few kilobytes for all headers. The rest is cut off. */
+/** Longer reasons are truncated, because proxies allow only a few kilobytes for all headers. */
 const DENIAL_CHARS_MAX = 250
 
-/** Nothing was done, and another member may let the request in. */
+/** Signals that nothing was done, and that another member may accept the request. */
 export const UNCONFIRMED_PAIRS = ['X-Muster-Login', 'unconfirmed'] as const
 
-const NEEDS: Readonly<Record<Access, string>> = {
+const REQUIREMENT_TEXTS: Readonly<Record<Access, string>> = {
   reader: 'read permission',
   writer: 'write permission',
   user: 'a login',
@@ -19,24 +19,25 @@ const NEEDS: Readonly<Record<Access, string>> = {
 }
 
 /**
- * `X-Muster-Login` is for agents: they keep what they know after a wrong password, but not after a lost right. `X-Muster-Denial` is for
- * people. A client that brings no token and does not ask may be one of etcd, and gets neither.
+ * `X-Muster-Login` is for agents, which keep their cached data after a wrong password but drop it after losing a permission.
+ * `X-Muster-Denial` is for people. A client that sends neither a token nor `X-Muster-Login: explain` may be an etcd client, and gets
+ * neither header.
  *
- * @param wanted Only what the request itself has named: the caller must learn of no other key.
+ * @param required Must name only keys from the request itself, so that the caller learns of no other key.
  */
-export function denialPairs(caller: Caller, wanted?: KeyAccessRequest | Access): string[] {
-  const { identity, asksWhy, token, tokenFault } = caller
-  if (identity === 'guest' || !(asksWhy || token || tokenFault)) return []
-  const verdict = asksWhy ? ['X-Muster-Login', identity === 'wrong' ? 'refused' : 'accepted'] : []
-  const cause = causeOf(caller, wanted)?.slice(0, DENIAL_CHARS_MAX).toWellFormed()
+export function denialPairs(caller: Caller, required?: KeyAccessRequest | Access): string[] {
+  const { identity, wantsDenialReason, token, tokenFault } = caller
+  if (identity === 'guest' || !(wantsDenialReason || token || tokenFault)) return []
+  const loginHeader = wantsDenialReason ? ['X-Muster-Login', identity === 'wrong' ? 'refused' : 'accepted'] : []
+  const cause = causeOf(caller, required)?.slice(0, DENIAL_CHARS_MAX).toWellFormed()
   return cause === undefined
-    ? verdict
-    : [...verdict, 'X-Muster-Denial', cause.replace(/[^ -$&-~]+/g, encodeURIComponent)]
+    ? loginHeader
+    : [...loginHeader, 'X-Muster-Denial', cause.replace(/[^ -$&-~]+/g, encodeURIComponent)]
 }
 
-function causeOf({ user, tokenFault }: Caller, wanted: KeyAccessRequest | Access | undefined): string | undefined {
+function causeOf({ user, tokenFault }: Caller, required: KeyAccessRequest | Access | undefined): string | undefined {
   if (user === undefined) return tokenFault ?? 'the user or the password is wrong'
-  if (typeof wanted !== 'object') return wanted && `the user ${user.user} needs ${NEEDS[wanted]}`
-  const { key, write, recursive } = wanted
-  return `the user ${user.user} needs ${NEEDS[write ? 'writer' : 'reader']} on ${key || '/'}${recursive ? ' and all below it' : ''}`
+  if (typeof required !== 'object') return required && `the user ${user.user} needs ${REQUIREMENT_TEXTS[required]}`
+  const { key, write, recursive } = required
+  return `the user ${user.user} needs ${REQUIREMENT_TEXTS[write ? 'writer' : 'reader']} on ${key || '/'}${recursive ? ' and all below it' : ''}`
 }

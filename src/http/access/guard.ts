@@ -1,7 +1,7 @@
 /**
- * Finds out who is asking: by a token, a password, or else by the certificate. Without any it is a guest.
+ * Authenticates requests by token, by password, or else by client certificate. A request with none of these is a guest.
  *
- * With auth off a request costs one look at a flag. With it on, one with a token or a remembered password is judged at once, without a promise.
+ * With authentication disabled, a request costs one flag check. With it enabled, a token or a cached password is checked synchronously.
  */
 
 import type { IncomingMessage } from 'node:http'
@@ -16,11 +16,11 @@ import type { ClientTable } from '../clients/client-table.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { ConsensusPort, MemberPort } from '../ports.ts'
 import type { Audit } from './audit.ts'
-import type { Credentials, Identity } from './caller.ts'
+import type { CallerIdentity, RequestCredentials } from './caller.ts'
 import { Caller } from './caller.ts'
-import { CatchUp } from './catch-up.ts'
+import { AuthCatchUp } from './catch-up.ts'
 import { verifiedCommonName } from './client-certificate.ts'
-import { Permit, type PermitParts } from './permit.ts'
+import { Permit, type PermitDependencies } from './permit.ts'
 import { StreamAuthorizer } from './stream-authorizer.ts'
 
 const TOKEN_FAULTS = {
@@ -38,29 +38,29 @@ export interface GuardOptions {
   readonly clients?: ClientTable
 }
 
-/** Judges the requests of one member. */
+/** Authenticates and authorizes the requests of one member. */
 export class Guard {
   readonly records: AuthRecords
   readonly administration: Administration
   readonly logins: Logins
   readonly streams = new StreamAuthorizer()
   readonly #options: GuardOptions
-  readonly #catchUp: CatchUp
-  readonly #permitParts: PermitParts
-  /** The last caller with a token, for each connection. It saves a hash for each request. */
+  readonly #catchUp: AuthCatchUp
+  readonly #permitParts: PermitDependencies
+  /** The last token-authenticated caller on each connection. It saves hashing the token for each request. */
   readonly #lastTokens = new WeakMap<Socket, Caller>()
 
   constructor(options: GuardOptions) {
     const { member, limits } = options
     this.#options = options
-    this.#catchUp = new CatchUp(member)
+    this.#catchUp = new AuthCatchUp(member)
     this.records = new AuthRecords(() => member.store.auth)
     this.administration = new Administration(this.records, member)
     this.logins = new Logins(this.records, { ...LOGIN_LIMITS, waitingMax: limits.passwordsWaitingMax })
     this.#permitParts = {
       consensus: member,
       refresh: (caller) => this.#refresh(caller),
-      // A request that waits holds a place, so it needs an answer even after its client has gone.
+      // A waiting request holds a slot of a limit, so it needs its callback even after the client has disconnected.
       authenticate: (caller, done) =>
         this.#authenticate(
           caller,
@@ -70,16 +70,16 @@ export class Guard {
     }
   }
 
-  /** Whether there is anything to judge. */
+  /** Whether authentication is enabled. */
   get enabled(): boolean {
     return this.#options.member.store.auth.enabled
   }
 
-  /** Undefined: the login has to be checked first. */
-  identifyAtOnce(credentials: Credentials): Caller | undefined {
+  /** Returns undefined if the credentials have to be checked asynchronously. */
+  identifySync(credentials: RequestCredentials): Caller | undefined {
     const { socket, authorization } = credentials
     if (!this.enabled) return new Caller('unchecked', credentials, this.records)
-    if (authorization === '') return this.#admitted(this.#userOfCertificate(socket) ?? 'guest', credentials)
+    if (authorization === '') return this.#createCaller(this.#userOfCertificate(socket) ?? 'guest', credentials)
     const last = this.#lastTokens.get(socket)
     if (last?.authIndex === this.records.index && last.authorization === authorization) return this.#unlessExpired(last)
     const claim = parseTokenHeader(authorization)
@@ -90,42 +90,46 @@ export class Guard {
       return caller
     }
     const user = this.logins.cached(authorization)
-    return user && this.#admitted(user, credentials)
+    return user && this.#createCaller(user, credentials)
   }
 
-  /** @param done Called once, maybe at once; never when the client goes away before. */
+  /** @param done Called once, possibly synchronously. It is not called if the client disconnects first. */
   identify({ socket, headers: { authorization = '' } }: IncomingMessage, done: (caller: Caller) => void): void {
     this.#authenticate({ socket, authorization }, () => socket.destroyed, done)
   }
 
-  /** Begins the authorization of one request. It requires nothing yet. */
+  /** Creates the permit for one request, with no checks yet. */
   permit(caller: Caller): Permit {
     return new Permit(this.#permitParts, caller)
   }
 
-  /** Whether this member has all changes of access that were acknowledged before the call. */
+  /** Catches up with the leader. Resolves to whether this member has every auth change that was acknowledged before the call. */
   catchUp(): Promise<boolean> {
     return this.#catchUp.confirm()
   }
 
   /**
-   * For a caller who lacks a right: it may have been granted through another member. A wrong login has had its second look already.
+   * For a caller that lacks a permission, which may have just been granted through another member. Invalid credentials have already been
+   * rechecked.
    *
-   * @returns who they are once this member has caught up; `unconfirmed` if it cannot.
+   * @returns The caller as identified once this member has caught up, or `unconfirmed` if it cannot catch up.
    */
-  async reconsider(caller: Caller): Promise<Caller> {
+  async reidentifyAfterCatchUp(caller: Caller): Promise<Caller> {
     if (caller.user === undefined && caller.identity !== 'guest') return caller
     return (await this.catchUp()) ? this.#refresh(caller) : new Caller('unconfirmed', caller, this.records)
   }
 
-  /** The same for a route, which then checks its rights again, with a new permit. @throws AccessUnconfirmed; Rejection */
+  /**
+   * Runs `reidentifyAfterCatchUp` for a route and gives the request a new permit. The route then repeats its checks.
+   * @throws AccessUnconfirmed or Rejection
+   */
   async admitAfterCatchUp(request: FastifyRequest): Promise<void> {
-    const permit = this.permit(await this.reconsider(request.permit.caller))
+    const permit = this.permit(await this.reidentifyAfterCatchUp(request.permit.caller))
     request.permit = permit
     if (!permit.require((caller) => caller.rejection('reader') === undefined)) throw permit.caller.rejection('reader')
   }
 
-  /** Whether they bring nothing that could name a user, whichever there are. */
+  /** Whether the request has no credentials that could identify a user, whichever users exist. */
   isAnonymous({ identity, socket }: Caller): boolean {
     return identity === 'guest' && !(this.#options.clientCertAuth && verifiedCommonName(socket) !== undefined)
   }
@@ -135,13 +139,13 @@ export class Guard {
     return this.#identifyAgain(caller).inherit(caller)
   }
 
-  /** No password is hashed: a caller who would need that counts as `wrong`. */
+  /** Never hashes a password. A caller that would need hashing counts as `wrong`. */
   #identifyAgain(caller: Caller): Caller {
     const { identity, token, user, authorization } = caller
-    const as = (now: Identity): Caller => new Caller(now, caller, this.records)
+    const as = (now: CallerIdentity): Caller => new Caller(now, caller, this.records)
     if (!this.enabled) return as('unchecked')
     if (identity === 'busy' || identity === 'unconfirmed' || identity === 'wrong') return as(identity)
-    if (user === undefined || authorization === '') return this.identifyAtOnce(caller) ?? as('wrong')
+    if (user === undefined || authorization === '') return this.identifySync(caller) ?? as('wrong')
     if (token !== undefined) {
       const found = this.#byToken(token, caller)
       return typeof found === 'string' ? as('wrong') : found
@@ -150,8 +154,8 @@ export class Guard {
     return as(now?.hash === user.hash ? now : 'wrong')
   }
 
-  #authenticate(credentials: Credentials, isGone: () => boolean, done: (caller: Caller) => void): void {
-    const known = this.identifyAtOnce(credentials)
+  #authenticate(credentials: RequestCredentials, isGone: () => boolean, done: (caller: Caller) => void): void {
+    const known = this.identifySync(credentials)
     if (known !== undefined) return done(known)
     const claim = parseTokenHeader(credentials.authorization)
     if (claim === undefined) this.#checkPassword(credentials, isGone, done)
@@ -160,7 +164,7 @@ export class Guard {
 
   #checkToken(
     claim: PresentedToken,
-    credentials: Credentials,
+    credentials: RequestCredentials,
     isGone: () => boolean,
     done: (caller: Caller) => void,
   ): void {
@@ -179,32 +183,32 @@ export class Guard {
       caller.tokenFault = `the token ${claim.id} ${TOKEN_FAULTS[found]}`
       done(caller)
     }
-    // It may have been made a moment ago, through another member. So this one catches up before it says no.
+    // The token may have just been created through another member, so catch up before rejecting it.
     if (this.records.token(claim.id) === undefined)
       void this.#catchUp.confirm().then((isConfirmed) => isGone() || decide(isConfirmed))
     else decide(true)
   }
 
-  #checkPassword(credentials: Credentials, isGone: () => boolean, done: (caller: Caller) => void): void {
+  #checkPassword(credentials: RequestCredentials, isGone: () => boolean, done: (caller: Caller) => void): void {
     const { socket, authorization: header } = credentials
     const { audit, clients } = this.#options
     const address = socket.remoteAddress ?? ''
-    const named = (): User | undefined => this.records.user(parseBasic(header)?.user ?? '')
-    const decide = (login: Identity): void => {
-      // Passwords can be guessed at a member that is cut off, too.
+    const namedUser = (): User | undefined => this.records.user(parseBasic(header)?.user ?? '')
+    const decide = (login: CallerIdentity): void => {
+      // Log unconfirmed failures too: passwords can also be guessed at a partitioned member.
       if (login === 'wrong' || login === 'unconfirmed') {
-        const user = named()?.user
+        const user = namedUser()?.user
         audit.failedLogin({ address, reason: user === undefined ? 'user unknown' : 'password wrong', user })
       }
-      if (login === 'busy') clients?.refused(socket, 'passwordsWaitingMax')
+      if (login === 'busy') clients?.recordRefusal(socket, 'passwordsWaitingMax')
       if (!isGone()) done(new Caller(login, credentials, this.records))
     }
     this.logins.find(header, address, isGone, (login) => {
       if (login !== 'wrong' || parseBasic(header) === undefined) return decide(login)
-      const checkedHash = named()?.hash
+      const checkedHash = namedUser()?.hash
       void this.#catchUp.confirm().then((isConfirmed) => {
         if (!isConfirmed) decide('unconfirmed')
-        else if (named()?.hash === checkedHash) decide('wrong')
+        else if (namedUser()?.hash === checkedHash) decide('wrong')
         else this.logins.find(header, address, isGone, decide)
       })
     })
@@ -212,7 +216,7 @@ export class Guard {
 
   #unlessExpired(caller: Caller): Caller | undefined {
     if (caller.token === undefined || this.#hasExpiredToken(caller)) return undefined
-    this.#options.clients?.loggedIn(caller.socket, caller.token.user)
+    this.#options.clients?.recordLogin(caller.socket, caller.token.user)
     return caller
   }
 
@@ -220,16 +224,16 @@ export class Guard {
     return token?.expiresMs !== undefined && hasExpired(token, this.#options.member.wallNowMs())
   }
 
-  /** A text says why not. */
-  #byToken(claim: PresentedToken, credentials: Credentials): Caller | keyof typeof TOKEN_FAULTS {
+  /** Returns the caller, or a string with the reason why the token is invalid. */
+  #byToken(claim: PresentedToken, credentials: RequestCredentials): Caller | keyof typeof TOKEN_FAULTS {
     const token = verifyToken(this.records, claim, this.#options.member.wallNowMs())
     if (typeof token === 'string') return token
     const user = this.records.user(token.user)
-    return user === undefined ? 'unknown' : this.#admitted(user, credentials, token)
+    return user === undefined ? 'unknown' : this.#createCaller(user, credentials, token)
   }
 
-  #admitted(identity: User | 'guest', credentials: Credentials, token?: Caller['token']): Caller {
-    if (identity !== 'guest') this.#options.clients?.loggedIn(credentials.socket, identity.user)
+  #createCaller(identity: User | 'guest', credentials: RequestCredentials, token?: Caller['token']): Caller {
+    if (identity !== 'guest') this.#options.clients?.recordLogin(credentials.socket, identity.user)
     return new Caller(identity, credentials, this.records, token)
   }
 

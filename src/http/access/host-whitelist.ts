@@ -1,9 +1,8 @@
 /**
- * Under which names clients may ask without TLS (`--host-whitelist` of etcd 3.4).
+ * Checks the `Host` header of requests without TLS (`--host-whitelist` of etcd 3.4).
  *
- * Owns: the comparison and the refusal. It stops pages of a browser that make a name of theirs point at a member (DNS rebinding,
- * CVE-2018-5702); such a page cannot have a certificate for the name, so TLS needs no list. Leaves to others: which requests are a
- * browser's (`browsers.ts`).
+ * This stops web pages that point their own DNS name at a member (DNS rebinding, CVE-2018-5702). The member has no certificate for such a
+ * name, so TLS requests need no check. `browsers.ts` detects which requests come from a browser.
  */
 
 import type { IncomingMessage } from 'node:http'
@@ -11,31 +10,35 @@ import { isIP } from 'node:net'
 import { hostname } from 'node:os'
 import type { TLSSocket } from 'node:tls'
 import { send, TEXT_PAIRS } from '../response/send.ts'
-import type { Listener } from '../routing/request-listener.ts'
-import { isOfBrowser } from './browsers.ts'
+import type { HttpListener } from '../routing/request-listener.ts'
+import { isFromBrowser } from './browsers.ts'
 import type { Cors } from './cors.ts'
 
-/** What lets a browser in where there is no list. */
+/** The conditions under which a browser is accepted when there is no whitelist. */
 export interface BrowserAccess {
-  /** What this server is called, beside addresses, `localhost` and the machine's name. */
+  /** This server's names, in addition to IP addresses, `localhost` and the machine's host name. */
   readonly ownNames?: readonly string[] | undefined
-  /** Whether its certificate is valid for a name, which is then its own too. */
+  /** Whether the server's certificate is valid for a name. Such a name also counts as the server's own. */
   readonly hasCertificateFor?: ((name: string) => boolean) | undefined
-  /** Whether the request has a valid login. A foreign page has none, but it can send any header, so the login has to be verified. */
+  /** Checks whether the request has valid credentials. An attacker's page has none but can send any header, so they have to be verified. */
   readonly checkLogin?: (request: IncomingMessage, done: (isValid: boolean) => void) => void
-  /** A page that `--cors` allows needs no trick to get here, so it may use any name. */
+  /** An origin that `--cors` allows already has access, so it may use any host name. */
   readonly cors?: Cors
 }
 
 /**
- * Lets requests through that name a host of the list. Without a list only browsers without a login are checked, at every address: a port
- * that a container publishes on loopback does not look like loopback from inside.
+ * Wraps a listener so that it only gets requests whose host is on the list. Without a list, only unauthenticated browsers are checked. That
+ * applies on every address, because a port that a container publishes on loopback does not appear as loopback from inside.
  *
- * @param hosts names as they stand, without ports; with `*`: any. Then `listener` itself comes back.
+ * @param hosts Host names without ports, compared verbatim. If the list contains `*`, `listener` is returned unchanged.
  */
-export function onlyHosts(hosts: readonly string[], listener: Listener, forBrowsers: BrowserAccess = {}): Listener {
+export function withHostCheck(
+  hosts: readonly string[],
+  listener: HttpListener,
+  forBrowsers: BrowserAccess = {},
+): HttpListener {
   if (hosts.includes('*')) return listener
-  const refusalOf = hosts.length === 0 ? browsersByOwnNames(forBrowsers) : allByList(hosts)
+  const refusalOf = hosts.length === 0 ? browserRule(forBrowsers) : whitelistRule(hosts)
   const checkLogin = hosts.length === 0 ? forBrowsers.checkLogin : undefined
   return (request, response) => {
     const refusal = (request.socket as TLSSocket).encrypted === true ? undefined : refusalOf(request)
@@ -50,15 +53,15 @@ export function onlyHosts(hosts: readonly string[], listener: Listener, forBrows
   }
 }
 
-/** Whether every client has to name a host of this list, and not browsers alone. */
-export function bindsEveryClient(hosts: readonly string[]): boolean {
+/** Whether the whitelist applies to every client, and not only to browsers. */
+export function restrictsAllClients(hosts: readonly string[]): boolean {
   return hosts.length > 0 && !hosts.includes('*')
 }
 
-/** What a request is refused with; undefined: it may pass. */
-type Rule = (request: IncomingMessage) => string | undefined
+/** Returns the error text for a rejected request, or undefined if the request is allowed. */
+type HostRule = (request: IncomingMessage) => string | undefined
 
-function allByList(hosts: readonly string[]): Rule {
+function whitelistRule(hosts: readonly string[]): HostRule {
   const allowed = new Set(hosts)
   return (request) => {
     const host = hostName(request)
@@ -70,19 +73,19 @@ function allByList(hosts: readonly string[]): Rule {
   }
 }
 
-function browsersByOwnNames({ ownNames = [], hasCertificateFor, cors }: BrowserAccess): Rule {
-  const own = new Set(['localhost', hostname(), ...ownNames].map(comparable))
-  /** The last one that passed: nearly all requests name the same. */
-  let ownHost: string | undefined = 'localhost'
+function browserRule({ ownNames = [], hasCertificateFor, cors }: BrowserAccess): HostRule {
+  const own = new Set(['localhost', hostname(), ...ownNames].map(normalizeHost))
+  /** Cached because nearly all requests have the same `Host`. */
+  let lastAllowedHost: string | undefined = 'localhost'
   return (request) => {
-    if (request.headers.host === ownHost) return undefined
-    if (!isOfBrowser(request.headers)) return undefined
+    if (request.headers.host === lastAllowedHost) return undefined
+    if (!isFromBrowser(request.headers)) return undefined
     if (cors !== undefined && cors.pairs(request).length > 0) return undefined
     const host = hostName(request)
-    const name = comparable(host)
-    // No DNS server has a say in where an address leads, or a name below `localhost` (RFC 6761).
+    const name = normalizeHost(host)
+    // IP addresses and names below `localhost` (RFC 6761) are not resolved by DNS, so they cannot be rebound.
     if (own.has(name) || isIP(name) !== 0 || name.endsWith('.localhost') || hasCertificateFor?.(name)) {
-      ownHost = request.headers.host
+      lastAllowedHost = request.headers.host
       return undefined
     }
     return (
@@ -97,6 +100,6 @@ function hostName({ headers }: IncomingMessage): string {
   return (headers.host ?? '').replace(/:[0-9]*$/, '').replace(/^\[(.*)\]$/, '$1')
 }
 
-function comparable(name: string): string {
+function normalizeHost(name: string): string {
   return name.toLowerCase().replace(/\.$/, '')
 }

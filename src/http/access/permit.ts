@@ -7,61 +7,61 @@
  */
 import { ErrorCode } from '../../api.ts'
 import type { Command, Fence, Renewal } from '../../store/commands/command.ts'
-import type { Authorize, ConsensusPort, Refusal, RenewAnswer, WriteAnswer } from '../ports.ts'
+import type { Authorize, ClusterRefusal, ClusterRenewResult, ClusterWriteResult, ConsensusPort } from '../ports.ts'
 import { Rejection } from '../routing/errors.ts'
 import type { Caller } from './caller.ts'
 
-/** A write is proposed again only after its own user, token or role has changed. After so many attempts it is refused as overload. */
+/** A write is proposed again only after its caller's user, token or role has changed. After this many attempts it is refused as overload. */
 export const WRITE_ATTEMPTS_MAX = 10
 
-const TOO_MANY_ATTEMPTS: Refusal = {
+const TOO_MANY_ATTEMPTS: ClusterRefusal = {
   ok: false,
   condition: 'MUSTER_OVERLOADED',
   limit: `${WRITE_ATTEMPTS_MAX} changes of your access during one write`,
 }
 
-/** The caller has lost the right. Nothing was read or written. */
-export interface Denial {
+/** The caller has lost a required permission. Nothing was read or written. */
+export interface AccessDenial {
   readonly ok: false
   readonly denied: Caller
 }
 
-export interface PermitParts {
+export interface PermitDependencies {
   readonly consensus: ConsensusPort
-  /** The same login under the current records. It returns its argument if nothing has changed. */
+  /** Identifies the same caller under the current auth records. Returns its argument if nothing has changed. */
   refresh(caller: Caller): Caller
-  /** The same, but it hashes a password if it has to. `done` is called once. */
+  /** Like `refresh`, but hashes the password if necessary. `done` is called once. */
   authenticate(caller: Caller, done: (caller: Caller) => void): void
 }
 
-type Check = (caller: Caller) => boolean
+type PermissionCheck = (caller: Caller) => boolean
 
 export class Permit {
-  readonly #parts: PermitParts
-  /** At most a few for each key that the request names, so the size of the request bounds them. */
-  #checks: Check[] | undefined
+  readonly #parts: PermitDependencies
+  /** There are at most a few checks per key in the request, so the request's size bounds their number. */
+  #checks: PermissionCheck[] | undefined
   #caller: Caller
   #holder: Caller
 
-  constructor(parts: PermitParts, caller: Caller) {
+  constructor(parts: PermitDependencies, caller: Caller) {
     this.#parts = parts
     this.#caller = caller
     this.#holder = caller
   }
 
-  /** Under the current records. Do not keep it across a wait. */
+  /** The caller under the current auth records. Do not keep it across an asynchronous step. */
   get caller(): Caller {
     this.#caller = this.#parts.refresh(this.#caller)
     return this.#caller
   }
 
-  /** The caller who last passed all checks. The audit log still needs their name after they have revoked their own login. */
+  /** The caller as of the last time that all checks passed. The audit log needs the name even after callers revoke their own credentials. */
   get holder(): Caller {
     return this.#holder
   }
 
-  /** Whether the caller passes `check`. If so, the permit is valid only for as long as they do. */
-  require(check: Check): boolean {
+  /** Returns whether the caller passes `check`. If so, the check is recorded, and the permit stays valid only while it passes. */
+  require(check: PermissionCheck): boolean {
     if (!check(this.caller)) return false
     // Most requests have one check, and a push to an empty array would allocate room for many.
     if (this.#checks === undefined) this.#checks = [check]
@@ -78,8 +78,8 @@ export class Permit {
     return true
   }
 
-  /** As `isValid`, but also for a password that was never hashed, because authentication was disabled when it came. */
-  revalidate(done: (denial: Denial | undefined) => void): void {
+  /** Like `isValid`, but also verifies a password that was never hashed because authentication was disabled when the request arrived. */
+  revalidate(done: (denial: AccessDenial | undefined) => void): void {
     if (this.isValid()) return done(undefined)
     if (this.#caller.identity !== 'wrong') return done({ ok: false, denied: this.#caller })
     this.#parts.authenticate(this.#caller, (caller) => {
@@ -89,58 +89,64 @@ export class Permit {
   }
 
   /** `revalidate` for an async route. @throws Rejection; AccessUnconfirmed */
-  async demand(): Promise<void> {
+  async revalidateOrThrow(): Promise<void> {
     // The records may change again before this function resumes.
     while (!this.isValid()) {
-      const denial = await new Promise<Denial | undefined>((done) => this.revalidate(done))
+      const denial = await new Promise<AccessDenial | undefined>((done) => this.revalidate(done))
       if (denial !== undefined) throw rejectionOf(denial)
     }
   }
 
   /** `done` gets undefined once the store may be read linearizably, and the caller is authorized under its records. */
-  quorumRead(done: (refusal: Refusal | Denial | undefined) => void): void {
+  quorumRead(done: (refusal: ClusterRefusal | AccessDenial | undefined) => void): void {
     this.#parts.consensus.quorumRead((refusal) => (refusal === undefined ? this.revalidate(done) : done(refusal)))
   }
 
-  /** For a change of members. Its entry has no fence, so a quorum read comes first. */
+  /** The authorization step of a membership change. Such an entry has no fence, so a quorum read comes first. */
   get authorize(): Authorize {
     return (done) =>
       this.quorumRead((refusal) => done(refusal !== undefined && 'denied' in refusal ? 'denied' : refusal))
   }
 
-  /** @param isSigned Its events get the caller's name and the time. */
-  write(command: Command, done: (answer: WriteAnswer | Denial) => void, isSigned = true): void {
-    this.#propose<WriteAnswer>((fence, answered) => {
-      this.#parts.consensus.write(command, answered, isSigned ? this.#holder.author : undefined, fence)
+  /** @param recordsAuthor Whether the write's events record the caller's name and the time. */
+  write(command: Command, done: (result: ClusterWriteResult | AccessDenial) => void, recordsAuthor = true): void {
+    this.#propose<ClusterWriteResult>((fence, onResult) => {
+      this.#parts.consensus.write(command, onResult, recordsAuthor ? this.#holder.author : undefined, fence)
     }, done)
   }
 
-  renew({ ttl, paths }: Renewal, done: (answer: RenewAnswer | Denial) => void): void {
-    this.#propose<RenewAnswer>((fence, answered) => this.#parts.consensus.renew({ ttl, paths, fence }, answered), done)
+  renew({ ttl, paths }: Renewal, done: (result: ClusterRenewResult | AccessDenial) => void): void {
+    this.#propose<ClusterRenewResult>(
+      (fence, onResult) => this.#parts.consensus.renew({ ttl, paths, fence }, onResult),
+      done,
+    )
   }
 
-  /** Takes back a write of this request. That needs no right, or a revocation could leave a lock held for ever. */
-  rollBack(command: Command, done: (answer: WriteAnswer) => void): void {
+  /** Undoes a write of this request. No permission is checked, or a revocation could leave a lock held forever. */
+  rollBack(command: Command, done: (result: ClusterWriteResult) => void): void {
     this.#parts.consensus.write(command, done, this.#holder.author)
   }
 
-  /** A member learns of a fenced write by applying it. So it then has the records that fenced it off, and can decide again. */
-  #propose<Answer extends WriteAnswer | RenewAnswer>(
-    propose: (fence: Fence, answered: (answer: Answer) => void) => void,
-    done: (answer: Answer | Refusal | Denial) => void,
+  /**
+   * Proposes a write, and retries if its fence rejects it. The member sees the rejection when it applies the entry, so by then it has the
+   * newer auth records and can authorize the write again.
+   */
+  #propose<Result extends ClusterWriteResult | ClusterRenewResult>(
+    propose: (fence: Fence, onResult: (result: Result) => void) => void,
+    done: (result: Result | ClusterRefusal | AccessDenial) => void,
     attempt = 1,
   ): void {
     if (!this.isValid())
       return this.revalidate((denial) => (denial === undefined ? this.#propose(propose, done, attempt) : done(denial)))
     if (attempt > WRITE_ATTEMPTS_MAX) return done(TOO_MANY_ATTEMPTS)
-    propose(this.#holder.fence, (answer) => {
-      const isFencedOff = !answer.ok && 'code' in answer && answer.code === ErrorCode.unauthorized
+    propose(this.#holder.fence, (result) => {
+      const isFencedOff = !result.ok && 'code' in result && result.code === ErrorCode.unauthorized
       if (isFencedOff) this.#propose(propose, done, attempt + 1)
-      else done(answer)
+      else done(result)
     })
   }
 }
 
-export function rejectionOf({ denied }: Denial): Error {
+export function rejectionOf({ denied }: AccessDenial): Error {
   return denied.rejection('reader') ?? new Rejection('unauthorized')
 }

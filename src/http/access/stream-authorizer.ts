@@ -1,34 +1,38 @@
 /**
  * Ends open responses whose permit has become invalid.
  *
- * A stream checks before it sends anything, so nothing reaches a client that has lost its right. Idle streams are ended within a second.
+ * A stream checks before it sends anything, so nothing reaches a client that has lost its permission. Idle streams are ended within a
+ * second.
  */
-import type { OpenAnswer } from '../keys/reply.ts'
+import type { LongLivedResponse } from '../keys/responses.ts'
 import type { Permit } from './permit.ts'
 
 const SWEEP_INTERVAL_MS = 1000
 
 export class StreamAuthorizer {
-  /** One for each open response, so the limits on watchers, locks, listings and backups bound it. */
+  /** One check for each open response. The limits on watchers, locks, listings and backups bound their number. */
   readonly #open = new Set<() => boolean>()
   #timer: NodeJS.Timeout | undefined
 
-  /** @returns a check of whether the response may go on. Once it may not, `end` is called. The client learns why when it reconnects. */
-  track(response: OpenAnswer, permit: Permit, end: () => void = () => response.destroy()): () => boolean {
-    const holds = (): boolean => {
+  /**
+   * @returns A function that checks whether the response may continue, and calls `end` if not. The client learns the reason when it
+   * reconnects.
+   */
+  track(response: LongLivedResponse, permit: Permit, end: () => void = () => response.destroy()): () => boolean {
+    const checkAccess = (): boolean => {
       if (permit.isValid()) return true
       end()
       return false
     }
-    if (response.destroyed) return holds
-    this.#open.add(holds)
+    if (response.destroyed) return checkAccess
+    this.#open.add(checkAccess)
     this.#timer ??= setInterval(() => this.#sweep(), SWEEP_INTERVAL_MS).unref()
-    response.on('close', () => this.#open.delete(holds))
-    return holds
+    response.on('close', () => this.#open.delete(checkAccess))
+    return checkAccess
   }
 
   #sweep(): void {
-    for (const holds of this.#open) holds()
+    for (const checkAccess of this.#open) checkAccess()
     if (this.#open.size > 0) return
     clearInterval(this.#timer)
     this.#timer = undefined

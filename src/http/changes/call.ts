@@ -1,7 +1,7 @@
 /**
- * One request of this folder, as steps that can be awaited. None of them is on the path of a plain read or write.
+ * Wraps one request to the routes of this folder in awaitable steps: quorum read, write, renewal and response.
  *
- * Owns: its place among the requests in flight, and its answer.
+ * Each step that waits for the cluster counts against `inFlightMax`. Ordinary v2 reads and writes do not use this code.
  */
 
 import type { Socket } from 'node:net'
@@ -10,14 +10,14 @@ import { ErrorCode } from '../../api.ts'
 import type { Command, Renewal } from '../../store/commands/command.ts'
 import type { CommandFailure, Outcome } from '../../store/commands/outcome.ts'
 import { cleanPath } from '../../store/tree/path.ts'
-import type { Denial, Permit } from '../access/permit.ts'
-import { Rights } from '../access/rights.ts'
+import { KeyAuthorizer } from '../access/key-authorizer.ts'
+import type { AccessDenial, Permit } from '../access/permit.ts'
+import { type Chunks, sendChunks } from '../keys/chunks.ts'
+import { invalidFieldError, KeyApiError, overloadedError, unauthorizedError } from '../keys/key-api-error.ts'
 import { exceededKeyLimit } from '../keys/key-limits.ts'
-import { type Pieces, sendPieces } from '../keys/pieces.ts'
-import { invalidField, overloaded, Refused, unauthorized } from '../keys/refused.ts'
-import { causeOf, successPairs } from '../keys/reply.ts'
+import { causeOf, successPairs } from '../keys/responses.ts'
 import type { HttpLimits } from '../limits.ts'
-import type { MemberPort, Refusal, RenewAnswer, Renewed, WriteAnswer } from '../ports.ts'
+import type { ClusterRefusal, ClusterRenewResult, ClusterWriteResult, MemberPort, RenewSuccess } from '../ports.ts'
 import { send } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { stream } from '../routing/reply.ts'
@@ -26,7 +26,7 @@ export abstract class ClusterCall {
   readonly member: MemberPort
   readonly limits: HttpLimits
   readonly permit: Permit
-  readonly rights: Rights
+  readonly rights: KeyAuthorizer
   protected readonly context: RouteContext
   readonly #socket: Socket
 
@@ -35,58 +35,60 @@ export abstract class ClusterCall {
     this.limits = context.limits
     this.#socket = permit.holder.socket
     this.permit = permit
-    this.rights = new Rights(permit)
+    this.rights = new KeyAuthorizer(permit)
     this.context = context
   }
 
-  /** Resolves when this member has all that was acknowledged before. */
+  /** Resolves once this member has every write that was acknowledged before the call. */
   async quorumRead(): Promise<void> {
-    const refusal = await this.#inFlight<Refusal | Denial | undefined>((done) => this.permit.quorumRead(done))
-    if (refusal !== undefined) throw refusedFor(refusal)
+    const refusal = await this.#inFlight<ClusterRefusal | AccessDenial | undefined>((done) =>
+      this.permit.quorumRead(done),
+    )
+    if (refusal !== undefined) throw toKeyError(refusal)
   }
 
   async write(command: Command): Promise<Outcome> {
-    const answer = await this.#inFlight<WriteAnswer | Denial>((done) => this.permit.write(command, done))
-    this.decided()
-    if ('condition' in answer || 'denied' in answer) throw refusedFor(answer)
-    return answer
+    const result = await this.#inFlight<ClusterWriteResult | AccessDenial>((done) => this.permit.write(command, done))
+    this.onWriteDone()
+    if ('condition' in result || 'denied' in result) throw toKeyError(result)
+    return result
   }
 
-  /** @throws Refused */
-  async renew(renewal: Renewal): Promise<Renewed> {
-    const answer = await this.#inFlight<RenewAnswer | Denial>((done) => this.permit.renew(renewal, done))
-    this.decided()
-    if (!answer.ok) throw refusedFor(answer)
-    return answer
+  /** @throws KeyApiError */
+  async renew(renewal: Renewal): Promise<RenewSuccess> {
+    const result = await this.#inFlight<ClusterRenewResult | AccessDenial>((done) => this.permit.renew(renewal, done))
+    this.onWriteDone()
+    if (!result.ok) throw toKeyError(result)
+    return result
   }
 
-  /** For a body about as long as that of its request. It is sent at once unless `making` yields. */
-  abstract answerShort(index: number, making: Generator<'', string, void>): void
+  /** Sends a response that is about as long as the request. It is sent in one write unless `body` yields. */
+  abstract respondShort(index: number, body: Generator<'', string, void>): void
 
-  /** The cluster has decided on its write. */
-  protected decided(): void {}
+  /** Called when the write has a result, whether success or failure. */
+  protected onWriteDone(): void {}
 
   /** Not async: thousands of renewals wait here, and the garbage collector would copy a suspended frame for each. */
   #inFlight<T>(begin: (done: (result: T) => void) => void): Promise<T> {
     const { inFlight } = this.context
-    if (!inFlight.take(this.#socket)) throw overloaded('inFlightMax')
+    if (!inFlight.tryAcquire(this.#socket)) throw overloadedError('inFlightMax')
     const { promise, resolve } = Promise.withResolvers<T>()
     try {
       begin((result) => {
-        inFlight.give(this.#socket)
+        inFlight.release(this.#socket)
         resolve(result)
       })
     } catch (error) {
-      // The member has not taken it, so no result will come.
-      inFlight.give(this.#socket)
+      // The member has not accepted the operation, so the callback will never run.
+      inFlight.release(this.#socket)
       throw error
     }
     return promise
   }
 }
 
-/** A request that came through its route. */
-export class Call extends ClusterCall {
+/** A request that came through fastify, and not through the fast path. */
+export class RouteCall extends ClusterCall {
   readonly reply: FastifyReply
 
   constructor(context: RouteContext, reply: FastifyReply) {
@@ -94,33 +96,37 @@ export class Call extends ClusterCall {
     this.reply = reply
   }
 
-  answerShort(index: number, making: Generator<'', string, void>): void {
-    const { done, value } = making.next()
+  respondShort(index: number, body: Generator<'', string, void>): void {
+    const { done, value } = body.next()
     if (done === true) stream(this.reply, (response) => send(response, 200, successPairs(this.member, index), value))
-    else this.answer(index, making)
+    else this.respond(index, body)
   }
 
-  /** @param index The store index that it speaks of. */
-  answer(index: number, pieces: Pieces): void {
+  /** @param index The store index that the response reflects. */
+  respond(index: number, chunks: Chunks): void {
     const { member, slices, limits } = this.context
     const options = { pairs: successPairs(member, index), slices, stallMsMax: limits.stallMsMax, isSmall: true }
-    stream(this.reply, (response) => sendPieces(response, pieces, options, () => {}))
+    stream(this.reply, (response) => sendChunks(response, chunks, options, () => {}))
   }
 
-  protected override decided(): void {
-    this.context.large.decided(this.reply.raw)
+  protected override onWriteDone(): void {
+    this.context.large.release(this.reply.raw)
   }
 }
 
-function refusedFor(refusal: Refusal | Denial | CommandFailure): Refused {
-  return 'condition' in refusal ? new Refused(ErrorCode.raftInternal, causeOf(refusal)) : unauthorized()
+function toKeyError(refusal: ClusterRefusal | AccessDenial | CommandFailure): KeyApiError {
+  return 'condition' in refusal ? new KeyApiError(ErrorCode.raftInternal, causeOf(refusal)) : unauthorizedError()
 }
 
-/** The canonical path of a key. @param where Names its place in errors: `changes[2]`. @throws Refused */
-export function pathOf(key: string, where: string, limits: HttpLimits): string {
-  if (key === '') throw invalidField(`${where}: "key" is missing`)
+/**
+ * Validates a key and returns its canonical path.
+ * @param where The key's location in the request, for error messages: `changes[2]`.
+ * @throws KeyApiError
+ */
+export function parseKeyPath(key: string, where: string, limits: HttpLimits): string {
+  if (key === '') throw invalidFieldError(`${where}: "key" is missing`)
   const path = cleanPath(key)
   const refusal = exceededKeyLimit('PUT', path, limits)
-  if (refusal !== undefined) throw invalidField(`${where}: ${refusal.cause}`)
+  if (refusal !== undefined) throw invalidFieldError(`${where}: ${refusal.cause}`)
   return path
 }

@@ -1,7 +1,7 @@
 /**
- * The hidden keys that belong to a document, such as `_JAVA_OPTIONS`, for one search of the history.
+ * Finds the hidden keys that belong to a document, such as `_JAVA_OPTIONS`, during one history search.
  *
- * Their names are no secret from whoever may read the document's shape. Other hidden keys stay hidden.
+ * A caller that may read the document's shape can already see their names. Other hidden keys stay hidden.
  */
 import { parentOf, selfAndAncestors } from '../../document/node.ts'
 import { decodeShape, hiddenPaths, isShapeKey, shapeKey } from '../../document/shape.ts'
@@ -9,15 +9,15 @@ import { changesPermanentKey, type Event } from '../../store/events/event.ts'
 import type { Keyspace } from '../../store/tree/keyspace.ts'
 import { isBelow } from '../../store/tree/path.ts'
 
-/** Of the shapes that one search parses, and the paths that it learns from them. Further ones stay hidden. */
+/** Limits on the total size of the shapes that one search parses, and on the paths taken from them. Keys beyond the limits stay hidden. */
 const SHAPE_CHARS_MAX = 8 * 1024 * 1024
 const PATHS_MAX = 10_000
 
 export class DocumentKeys {
   readonly #path: string
   readonly #tree: Pick<Keyspace, 'find'>
-  readonly #named = new Set<string>()
-  /** Directories whose present shape has been read. */
+  readonly #documentPaths = new Set<string>()
+  /** The directories whose current shape has been read. */
   readonly #read = new Set<string>()
   #chars = 0
 
@@ -26,37 +26,37 @@ export class DocumentKeys {
     this.#tree = tree
   }
 
-  /** Whether to show an event that a watcher of the path does not see. Ask for the newest first. */
-  shows(event: Event): boolean {
+  /** Whether to include an event that a watch on the path would not report. Pass events newest first. */
+  reveals(event: Event): boolean {
     const { node, prevNode, index, metadata } = event
     if (!node.key.includes('/_') || !changesPermanentKey(event)) return false
     const isInside = isBelow(this.#path, node.key)
     if (!isShapeKey(node.key)) return isInside && this.#isVisible(node.key)
     const directory = parentOf(node.key)
     if (isInside || isBelow(directory, this.#path))
-      for (const text of [node.value, prevNode?.value]) this.#learn(directory, text)
+      for (const text of [node.value, prevNode?.value]) this.#addShape(directory, text)
     return isInside && index === metadata?.transaction?.firstIndex && this.#isVisible(directory)
   }
 
   #isVisible(key: string): boolean {
-    const way = selfAndAncestors(key)
-    for (const directory of way) {
+    const ancestors = selfAndAncestors(key)
+    for (const directory of ancestors) {
       const text = this.#read.has(directory) ? undefined : this.#tree.find(shapeKey(directory))?.value
       if (text !== undefined) this.#read.add(directory)
-      this.#learn(directory, text)
+      this.#addShape(directory, text)
     }
-    return way.every(
-      (path) => !isBelow(this.#path, path) || path[path.lastIndexOf('/') + 1] !== '_' || this.#named.has(path),
+    return ancestors.every(
+      (path) => !isBelow(this.#path, path) || path[path.lastIndexOf('/') + 1] !== '_' || this.#documentPaths.has(path),
     )
   }
 
-  #learn(directory: string, text: string | undefined): void {
+  #addShape(directory: string, text: string | undefined): void {
     if (text === undefined || this.#chars + text.length > SHAPE_CHARS_MAX || !/["/]_/.test(text)) return
     this.#chars += text.length
     const shape = decodeShape(text)
     for (const path of shape === undefined ? [] : hiddenPaths(shape, directory)) {
-      if (this.#named.size === PATHS_MAX) return
-      this.#named.add(path)
+      if (this.#documentPaths.size === PATHS_MAX) return
+      this.#documentPaths.add(path)
     }
   }
 }

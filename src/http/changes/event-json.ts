@@ -1,51 +1,49 @@
 /**
- * Events with their annexes, as JSON.
- *
- * Owns: the fields that follow those of the v2 API: `time`, `author`, `transaction` and `removed`.
+ * Renders events as JSON with their metadata: the v2 fields, followed by `time`, `author`, `transaction` and `removed`.
  */
 
 import type { Event } from '../../store/events/event.ts'
 import type { EventMetadata, RemovedNode } from '../../store/events/event-metadata.ts'
-import { isShort, jsonString, jsonTime, renderEvent, renderEventInPieces } from '../keys/json.ts'
-import type { Pieces } from '../keys/pieces.ts'
+import type { Chunks } from '../keys/chunks.ts'
+import { isShort, jsonString, jsonTime, renderEvent, renderEventInChunks } from '../keys/json.ts'
 
-/** How the JSON of a v2 event ends. */
+/** The suffix of a rendered v2 event. */
 const END = '}\n'
 
-/** For a stream. It has no note, which would come again with each event of a transaction. */
+/** Renders an event for a stream. The note is omitted, because it would be repeated for each event of a transaction. */
 export function renderStreamed(event: Event): string {
-  return `${renderEvent(event).slice(0, -END.length)}${annexFields(event.metadata, false)}}`
+  return `${renderEvent(event).slice(0, -END.length)}${metadataFields(event.metadata, false)}}`
 }
 
-/** An object with the fields of `head` and then `events`, as `/v2/keys` shows them. */
-export function eventsAnswer(head: object, events: readonly Event[]): Pieces {
-  return listAnswer(head, events, () => '')
+/** Renders an object with `fields`, followed by `events` in the format of `/v2/keys`. */
+export function renderEventList(fields: object, events: readonly Event[]): Chunks {
+  return renderList(fields, events, () => '')
 }
 
-/** The same with everything that is known of each. */
-export function historyAnswer(head: object, events: readonly Event[]): Pieces {
-  return listAnswer(head, events, ({ metadata }) => annexFields(metadata, true) + removedField(metadata?.removed))
+/** Like `renderEventList`, but includes each event's metadata. */
+export function renderHistoryPage(fields: object, events: readonly Event[]): Chunks {
+  return renderList(fields, events, ({ metadata }) => metadataFields(metadata, true) + removedField(metadata?.removed))
 }
 
-function* listAnswer(head: object, events: readonly Event[], moreOf: (event: Event) => string): Pieces {
-  yield `${JSON.stringify(head).slice(0, -1)},"events":[`
+function* renderList(fields: object, events: readonly Event[], extraFieldsOf: (event: Event) => string): Chunks {
+  yield `${JSON.stringify(fields).slice(0, -1)},"events":[`
   for (const [at, event] of events.entries()) {
     if (at > 0) yield ','
-    const isWhole = isShort(event.node.value) && isShort(event.prevNode?.value)
-    const last = isWhole ? renderEvent(event) : yield* renderEventInPieces(event)
-    yield `${last.slice(0, -END.length)}${moreOf(event)}}`
+    const isSmall = isShort(event.node.value) && isShort(event.prevNode?.value)
+    const last = isSmall ? renderEvent(event) : yield* renderEventInChunks(event)
+    yield `${last.slice(0, -END.length)}${extraFieldsOf(event)}}`
   }
   return ']}\n'
 }
 
-function annexFields(annex: EventMetadata | undefined, hasNote: boolean): string {
+function metadataFields(annex: EventMetadata | undefined, hasNote: boolean): string {
   if (annex === undefined) return ''
   const { timeMs, author, transaction } = annex
-  const byline = `,"time":"${jsonTime(timeMs)}"${author === '' ? '' : `,"author":${jsonString(author)}`}`
-  if (transaction === undefined) return byline
+  const authorship = `,"time":"${jsonTime(timeMs)}"${author === '' ? '' : `,"author":${jsonString(author)}`}`
+  if (transaction === undefined) return authorship
   const { firstIndex, lastIndex, note } = transaction
-  const noted = hasNote && note !== '' ? `,"note":${jsonString(note)}` : ''
-  return `${byline},"transaction":{"firstIndex":${firstIndex},"lastIndex":${lastIndex}${noted}}`
+  const noteField = hasNote && note !== '' ? `,"note":${jsonString(note)}` : ''
+  return `${authorship},"transaction":{"firstIndex":${firstIndex},"lastIndex":${lastIndex}${noteField}}`
 }
 
 function removedField(removed: readonly RemovedNode[] | undefined): string {

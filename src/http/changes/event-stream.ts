@@ -1,32 +1,32 @@
 /**
- * The lines of one stream: `{"index":N,"events":[…]}`.
+ * Writes the lines of one event stream: `{"index":N,"events":[…]}`.
  *
- * Owns: gathering events until the loop has a turn for them, the bound of what waits, signs of life. `index` says that every event up to
- * there has been sent. So a client has all of a transaction once it has read an `index` of its `lastIndex` or more.
+ * Events are batched in a bounded buffer until the next flush, and idle streams send heartbeats. `index` means that every event up to that
+ * index has been sent. So a client has a whole transaction once it has read an `index` of at least the transaction's `lastIndex`.
  */
 
 import type { Event } from '../../store/events/event.ts'
 import type { Watcher, WatchRequest } from '../../store/watches/watcher.ts'
-import type { OpenAnswer } from '../keys/reply.ts'
-import type { Slices } from '../keys/slices.ts'
+import type { LongLivedResponse } from '../keys/responses.ts'
+import type { TimeSlicer } from '../keys/time-slicer.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
 import { closeIfUnread } from '../response/send.ts'
 import { renderStreamed } from './event-json.ts'
 import { Heartbeats } from './heartbeats.ts'
 
-/** The streams that have something to send, and the event that they are being handed. */
-export class Flushes {
+/** The streams that have data to flush, and a cache of the last rendered event. */
+export class FlushQueue {
   readonly heartbeats = new Heartbeats<EventStream>((stream) => this.add(stream))
-  readonly #slices: Slices
+  readonly #slices: TimeSlicer
   readonly #due = new Set<EventStream>()
   #rendered: { readonly event: Event; readonly text: string } | undefined
 
-  constructor(slices: Slices) {
+  constructor(slices: TimeSlicer) {
     this.#slices = slices
   }
 
-  /** The store hands an event to one stream after the other, so it is rendered once. */
+  /** The store delivers an event to all streams in turn, so caching the last one renders each event only once. */
   render(event: Event): string {
     if (this.#rendered?.event !== event) this.#rendered = { event, text: renderStreamed(event) }
     return this.#rendered.text
@@ -48,22 +48,22 @@ export class Flushes {
   }
 }
 
-export interface EventStreamParts extends Pick<HttpLimits, 'streamBufferBytesMax' | 'stallMsMax'> {
-  readonly flushes: Flushes
+export interface EventStreamOptions extends Pick<HttpLimits, 'streamBufferBytesMax' | 'stallMsMax'> {
+  readonly flushes: FlushQueue
   readonly member: Pick<MemberPort, 'freshness' | 'membersVersion'>
 }
 
 export class EventStream {
-  /** These two come with `begin`, before the store delivers anything. */
-  #response!: OpenAnswer
-  #holds!: () => boolean
-  readonly #parts: EventStreamParts
+  /** This field and the next are set by `begin`, before the store delivers any event. */
+  #response!: LongLivedResponse
+  #checkAccess!: () => boolean
+  readonly #parts: EventStreamOptions
   #membersVersion: number
   #watcher: Watcher | undefined
   #heartbeatMs = 0
   #events: string[] = []
   #chars = 0
-  /** Lets a watcher go on that waits for room. */
+  /** Resumes a watcher that is waiting for buffer space. */
   #wake: (() => void) | undefined
 
   readonly sink: Pick<WatchRequest, 'deliver' | 'closed' | 'ready' | 'joined'> = {
@@ -85,15 +85,18 @@ export class EventStream {
     joined: () => this.#parts.flushes.add(this),
   }
 
-  constructor(parts: EventStreamParts) {
+  constructor(parts: EventStreamOptions) {
     this.#parts = parts
     this.#membersVersion = parts.member.membersVersion
   }
 
-  /** Sends a first line at once. @param holds See `access/stream-authorizer.ts`. */
-  begin(response: OpenAnswer, holds: () => boolean, watcher: Watcher, heartbeatMs: number): void {
+  /**
+   * Starts the stream and sends the first line immediately.
+   * @param checkAccess See `access/stream-authorizer.ts`.
+   */
+  begin(response: LongLivedResponse, checkAccess: () => boolean, watcher: Watcher, heartbeatMs: number): void {
     this.#response = response
-    this.#holds = holds
+    this.#checkAccess = checkAccess
     this.#watcher = watcher
     this.#heartbeatMs = heartbeatMs
     this.#response.on('drain', () => this.#parts.flushes.add(this))
@@ -108,8 +111,8 @@ export class EventStream {
   flush(): void {
     const response = this.#response
     if (response.destroyed || response.writableEnded || response.writableNeedDrain) return
-    if (!this.#holds()) return
-    const line = `{"index":${this.#watcher?.position()},"events":[${this.#events.join(',')}]${this.#news()}}\n`
+    if (!this.#checkAccess()) return
+    const line = `{"index":${this.#watcher?.position()},"events":[${this.#events.join(',')}]${this.#statusFields()}}\n`
     this.#events = []
     this.#chars = 0
     this.#parts.flushes.heartbeats.postpone(this, this.#heartbeatMs)
@@ -118,15 +121,15 @@ export class EventStream {
     this.#wake = undefined
   }
 
-  /** Without the events that wait. */
+  /** Ends the stream and discards the buffered events. */
   end(): void {
     if (this.#response.writableEnded) return
     this.#watcher?.cancel()
     this.#response.end()
   }
 
-  /** Fields that most lines do without. */
-  #news(): string {
+  /** Returns the optional fields `membersChanged` and `staleMs`. */
+  #statusFields(): string {
     const { freshness, membersVersion } = this.#parts.member
     const changed = membersVersion === this.#membersVersion ? '' : ',"membersChanged":true'
     this.#membersVersion = membersVersion

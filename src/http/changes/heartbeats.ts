@@ -1,13 +1,13 @@
 /**
- * When quiet streams send a sign of life.
+ * Schedules the heartbeats of idle streams on shared timers.
  *
- * Owns: timers that many streams share. Waking the process costs more than the line does, so a stream is served a little early, with others.
+ * Waking the process costs more than writing a line, so a heartbeat is sent slightly early, together with those of other streams.
  */
 
-/** Moments within an interval. With fewer, more streams are written to in one go. */
-const MOMENTS = 16
+/** With fewer buckets, more streams are written to at once. */
+const BUCKETS_PER_INTERVAL = 16
 
-interface Moment<T> {
+interface HeartbeatBucket<T> {
   readonly atMs: number
   readonly streams: Set<T>
   readonly timer: NodeJS.Timeout
@@ -15,39 +15,39 @@ interface Moment<T> {
 
 export class Heartbeats<T> {
   readonly #beat: (stream: T) => void
-  /** None is empty. */
-  readonly #moments = new Map<number, Moment<T>>()
-  readonly #momentOf = new Map<T, Moment<T>>()
+  /** Keyed by due time. Empty buckets are removed. */
+  readonly #buckets = new Map<number, HeartbeatBucket<T>>()
+  readonly #bucketOf = new Map<T, HeartbeatBucket<T>>()
 
   constructor(beat: (stream: T) => void) {
     this.#beat = beat
   }
 
-  /** Has it beat once within that time, instead of when it would have. */
+  /** Schedules the stream's next heartbeat within `intervalMs`, replacing the previous schedule. */
   postpone(stream: T, intervalMs: number): void {
     const nowMs = performance.now()
-    const stepMs = intervalMs / MOMENTS
+    const stepMs = intervalMs / BUCKETS_PER_INTERVAL
     const atMs = Math.floor((nowMs + intervalMs) / stepMs) * stepMs
-    if (this.#momentOf.get(stream)?.atMs === atMs) return
+    if (this.#bucketOf.get(stream)?.atMs === atMs) return
     this.cancel(stream)
-    let moment = this.#moments.get(atMs)
-    if (moment === undefined) {
+    let bucket = this.#buckets.get(atMs)
+    if (bucket === undefined) {
       const streams = new Set<T>()
-      moment = { atMs, streams, timer: setTimeout(() => this.#beatAll(streams), Math.ceil(atMs - nowMs)) }
-      this.#moments.set(atMs, moment)
+      bucket = { atMs, streams, timer: setTimeout(() => this.#beatAll(streams), Math.ceil(atMs - nowMs)) }
+      this.#buckets.set(atMs, bucket)
     }
-    moment.streams.add(stream)
-    this.#momentOf.set(stream, moment)
+    bucket.streams.add(stream)
+    this.#bucketOf.set(stream, bucket)
   }
 
   cancel(stream: T): void {
-    const moment = this.#momentOf.get(stream)
-    if (moment === undefined) return
-    this.#momentOf.delete(stream)
-    moment.streams.delete(stream)
-    if (moment.streams.size > 0) return
-    clearTimeout(moment.timer)
-    this.#moments.delete(moment.atMs)
+    const bucket = this.#bucketOf.get(stream)
+    if (bucket === undefined) return
+    this.#bucketOf.delete(stream)
+    bucket.streams.delete(stream)
+    if (bucket.streams.size > 0) return
+    clearTimeout(bucket.timer)
+    this.#buckets.delete(bucket.atMs)
   }
 
   #beatAll(streams: ReadonlySet<T>): void {

@@ -1,8 +1,8 @@
 /**
- * The bound on the values that one transaction refreshes.
+ * Limits the total size of the values that one transaction refreshes.
  *
- * Owns: the refusal, and what the answer shows if the values have grown since. A refresh is the only change that can repeat a stored value.
- * Any other event shows a value that the request has brought, or one that has left the store.
+ * A refresh is the only change whose event can repeat a stored value. Any other event contains a value that came with the request or was
+ * removed from the store.
  */
 import { Buffer } from 'node:buffer'
 import { TRANSACTION_LIMITS } from '../../api.ts'
@@ -10,12 +10,15 @@ import type { TransactionChange } from '../../store/commands/command.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { Keyspace } from '../../store/tree/keyspace.ts'
 import type { NodeView } from '../../store/tree/node.ts'
-import { invalidField } from '../keys/refused.ts'
+import { invalidFieldError } from '../keys/key-api-error.ts'
 
 const { refreshedBytesMax } = TRANSACTION_LIMITS
 
-/** It reads no stored value. @throws Refused */
-export function demandFewRefreshedBytes(changes: readonly TransactionChange[], tree: Pick<Keyspace, 'find'>): void {
+/**
+ * Uses only the stored sizes, and reads no value.
+ * @throws KeyApiError
+ */
+export function checkRefreshedBytes(changes: readonly TransactionChange[], tree: Pick<Keyspace, 'find'>): void {
   if (!changes.some(isRefresh)) return
   const written = new Map<string, number>()
   let bytes = 0
@@ -25,15 +28,18 @@ export function demandFewRefreshedBytes(changes: readonly TransactionChange[], t
     else if ('value' in change) written.set(path, Buffer.byteLength(change.value))
   }
   if (bytes <= refreshedBytesMax) return
-  throw invalidField(
+  throw invalidFieldError(
     `the body: it refreshes ${bytes} bytes of values, and at most ${refreshedBytesMax} are allowed (refreshedBytesMax reached); ` +
       'split the transaction, or renew the keys with /muster/v1/renew',
   )
 }
 
-/** The values may have grown between the check and the commit. The transaction is made then, and its refreshes are shown without them. */
-export function withFewRefreshedBytes(events: readonly Event[]): readonly Event[] {
-  // A character takes at least a byte, so what has passed the check is shown whole.
+/**
+ * The values may have grown between the check and the commit. The transaction still succeeds, but its refresh events are returned without
+ * values.
+ */
+export function capRefreshedValues(events: readonly Event[]): readonly Event[] {
+  // A character takes at least one byte, so values that passed the check are never omitted.
   const chars = events.reduce((sum, { refresh, prevNode }) => sum + (refresh ? (prevNode?.value?.length ?? 0) : 0), 0)
   if (chars <= refreshedBytesMax) return events
   return events.map((event) => {

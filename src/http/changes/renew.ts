@@ -1,33 +1,36 @@
 /**
- * `POST /muster/v1/renew`.
+ * `POST /muster/v1/renew`: renews the TTLs of many keys.
  *
- * Owns: rights for every key, and the answer. Each key stands for itself: one that is gone or forbidden must not let the others expire.
+ * Each key succeeds or fails on its own, so that one missing or forbidden key does not let the others expire.
  */
 import { crc32 } from 'node:zlib'
 import { ERRORS, ErrorCode } from '../../api.ts'
 import type { Node } from '../../store/tree/node.ts'
+import { unauthorizedError } from '../keys/key-api-error.ts'
 import { makeTtl } from '../keys/parse.ts'
-import { unauthorized } from '../keys/refused.ts'
-import { type ClusterCall, pathOf } from './call.ts'
+import { type ClusterCall, parseKeyPath } from './call.ts'
 import type { RenewBody } from './schemas.ts'
 
-/** Other requests get a turn after this many characters of values were read. */
-const UNBROKEN_CHARS_MAX = 128 * 1024
+/** Yield to other requests after reading this many characters of values. */
+const CHARS_PER_SLICE_MAX = 128 * 1024
 
-interface Result {
+interface KeyRenewalResult {
   readonly key: string
   readonly isAllowed: boolean
   readonly node: Node | undefined
 }
 
-/** @param isCaughtUp The member has the latest roles. Until then it calls no single key forbidden. */
+/**
+ * @param isCaughtUp Whether the member has the latest roles. If not, a forbidden key fails the whole request, which is then retried after
+ * catching up.
+ */
 export async function serveRenewal(call: ClusterCall, { keys, ttl }: RenewBody, isCaughtUp: boolean): Promise<void> {
   const { member, limits, rights } = call
-  const paths = keys.map((key, at) => pathOf(key, `keys[${at}]`, limits))
+  const paths = keys.map((key, at) => parseKeyPath(key, `keys[${at}]`, limits))
   const isAllowed = paths.map((path) => rights.require('write', path))
-  if (!isCaughtUp && isAllowed.includes(false)) throw unauthorized()
-  // Whoever may renew none of them writes no entry, and raises no level.
-  if (!isAllowed.includes(true)) rights.demand('write', paths[0] as string)
+  if (!isCaughtUp && isAllowed.includes(false)) throw unauthorizedError()
+  // A caller that may renew none of the keys must not write a log entry or raise the feature level.
+  if (!isAllowed.includes(true)) rights.enforce('write', paths[0] as string)
   const allowed = isAllowed.includes(false) ? paths.filter((_, at) => isAllowed[at]) : paths
   const { index, found } = await call.renew({ paths: allowed, ttl: makeTtl(ttl, member.wallNowMs()) })
   const nodes = found.values()
@@ -36,11 +39,14 @@ export async function serveRenewal(call: ClusterCall, { keys, ttl }: RenewBody, 
     isAllowed: isAllowed[at] === true,
     node: isAllowed[at] ? nodes.next().value : undefined,
   }))
-  call.answerShort(index, answerOf(index, results))
+  call.respondShort(index, renderResults(index, results))
 }
 
-/** A short request can name all values of the store, or the longest one 10,000 times. So each is read once, and not all in one go. */
-function* answerOf(index: number, results: readonly Result[]): Generator<'', string, void> {
+/**
+ * A short request can name every value in the store, or the longest one 10,000 times. So each value is read only once, and the work is
+ * split into slices.
+ */
+function* renderResults(index: number, results: readonly KeyRenewalResult[]): Generator<'', string, void> {
   const byKey = new Map<string, number>()
   const failed: object[] = []
   let chars = 0
@@ -49,7 +55,7 @@ function* answerOf(index: number, results: readonly Result[]): Generator<'', str
     if (node === undefined || node.deadlineMs === 0) failed.push(failureOf(result))
     else if (!byKey.has(key)) {
       chars += node.value?.length ?? 0
-      if (chars > UNBROKEN_CHARS_MAX) {
+      if (chars > CHARS_PER_SLICE_MAX) {
         chars = 0
         yield ''
       }
@@ -60,13 +66,13 @@ function* answerOf(index: number, results: readonly Result[]): Generator<'', str
   return `${JSON.stringify({ index, checksums, failed })}\n`
 }
 
-function failureOf({ key, isAllowed, node }: Result): object {
+function failureOf({ key, isAllowed, node }: KeyRenewalResult): object {
   if (node !== undefined) return { key, errorCode: ErrorCode.compareFailed, message: 'The key has no TTL' }
   const errorCode = isAllowed ? ErrorCode.keyNotFound : ErrorCode.unauthorized
   return { key, errorCode, message: ERRORS[errorCode].message }
 }
 
-/** That of a directory is -1, which no value has. */
+/** Returns the CRC-32 of the value, or -1 for a directory. */
 function checksumOf({ value }: Node): number {
   return value === undefined ? -1 : crc32(value)
 }

@@ -1,8 +1,8 @@
 /**
- * The lists that a change has touched.
+ * Finds the document lists that a change has modified, and checks that they have not changed since.
  *
- * Owns: finding them, and whether each still is what the change left. The keys of a list are positions, so a key may keep its value while
- * another item moves into its place. Only a comparison of the complete list shows that.
+ * The keys of a list are positions, so a key may keep its value while another item moves into its place. Only a comparison of the complete
+ * list shows that.
  */
 
 import { type DocumentNode, joinKey, parentOf, selfAndAncestors } from '../../document/node.ts'
@@ -10,11 +10,11 @@ import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/
 import type { KeyCondition } from '../../store/commands/command.ts'
 import { changesPermanentKey } from '../../store/events/event.ts'
 import type { Node } from '../../store/tree/node.ts'
-import type { Past } from './past.ts'
-import { type KeyStory, SHAPE_CHARS_MAX, type Tree } from './revert-plan.ts'
+import type { HistoryReader } from './history-reader.ts'
+import { type KeyLookup, type KeyTransition, SHAPE_CHARS_MAX } from './revert-plan.ts'
 
 export interface PastChange {
-  readonly stories: ReadonlyMap<string, KeyStory>
+  readonly transitions: ReadonlyMap<string, KeyTransition>
   readonly lastIndex: number
   readonly isTransaction: boolean
 }
@@ -25,19 +25,23 @@ interface OldKey {
   readonly createdIndex?: number
 }
 
-/** The keys that have changed after some index, as they were then. Undefined: there was no such key without a TTL. */
+/** For each key that changed after some index, its state at that index. Undefined if the key did not exist or had a TTL. */
 type OldKeys = ReadonlyMap<string, OldKey | undefined>
 
-/** Of lists inside each other, only the outermost. */
-export async function touchedLists(change: PastChange, tree: Tree, past: Past): Promise<readonly string[]> {
-  const { stories, lastIndex, isTransaction } = change
+/** Returns the lists that the change modified. For nested lists, only the outermost is returned. */
+export async function touchedLists(
+  change: PastChange,
+  tree: KeyLookup,
+  history: HistoryReader,
+): Promise<readonly string[]> {
+  const { transitions, lastIndex, isTransaction } = change
   const decode = boundedDecoder()
   const touched = new Set<string>()
-  for (const [key, { before, after }] of stories) {
+  for (const [key, { before, after }] of transitions) {
     const paths = isShapeKey(key) ? retypedPaths(decode(before?.value), decode(after?.value), parentOf(key)) : [key]
     for (const path of paths) for (let at = path; !touched.has(at); at = parentOf(at)) touched.add(at)
   }
-  const oldShapes = await changedAfter(lastIndex, (key) => isShapeKey(key) && touched.has(parentOf(key)), past)
+  const oldShapes = await changedAfter(lastIndex, (key) => isShapeKey(key) && touched.has(parentOf(key)), history)
   const [described, lists] = [new Set<string>(), new Set<string>()]
   const visit = (node: DocumentNode | undefined, path: string): void => {
     if (node === undefined || !touched.has(path)) return
@@ -47,7 +51,7 @@ export async function touchedLists(change: PastChange, tree: Tree, past: Past): 
   }
   for (const path of touched) {
     const key = shapeKey(path)
-    for (const shape of [tree.find(key), oldShapes.get(key), stories.get(key)?.before])
+    for (const shape of [tree.find(key), oldShapes.get(key), transitions.get(key)?.before])
       visit(decode(shape?.value), path)
   }
   // `muster apply` writes no shape for a user who may not, and stored documents may be older than shapes.
@@ -55,22 +59,30 @@ export async function touchedLists(change: PastChange, tree: Tree, past: Past): 
   return [...lists].filter((list) => !selfAndAncestors(list).some((path) => path !== list && lists.has(path)))
 }
 
-export async function oldItems(lists: readonly string[], index: number, past: Past): Promise<OldKeys> {
+export async function oldItems(lists: readonly string[], index: number, history: HistoryReader): Promise<OldKeys> {
   const listOf = listFinder(lists)
   return lists.length === 0
     ? new Map()
-    : changedAfter(index, (key) => !isShapeKey(key) && listOf(key) !== undefined, past)
+    : changedAfter(index, (key) => !isShapeKey(key) && listOf(key) !== undefined, history)
 }
 
-/** A list that is not what it was at the index. Values count, so that changes can be taken back one after the other. */
-export function changedList(lists: readonly string[], index: number, old: OldKeys, tree: Tree): string | undefined {
+/**
+ * Returns a list that differs from its state at `index`. Values are compared, not indexes, so that changes can be reverted one after
+ * another.
+ */
+export function findChangedList(
+  lists: readonly string[],
+  index: number,
+  old: OldKeys,
+  tree: KeyLookup,
+): string | undefined {
   const listOf = listFinder(lists)
-  for (const [key, then] of old) {
+  for (const [key, previous] of old) {
     const node = tree.find(key)
     const now = node?.deadlineMs === 0 ? node : undefined
-    if ((now === undefined) !== (then === undefined) || now?.value !== then?.value) return listOf(key)
+    if ((now === undefined) !== (previous === undefined) || now?.value !== previous?.value) return listOf(key)
   }
-  // After a purge, only the key itself shows that it was written.
+  // After a purge of the history, only the key's own `modifiedIndex` shows that it was written.
   const pending = lists.flatMap((list) => tree.find(list) ?? [])
   for (let node: Node | undefined = pending.pop(); node !== undefined; node = pending.pop()) {
     if (node.deadlineMs !== 0 || isShapeKey(node.key)) continue
@@ -80,23 +92,27 @@ export function changedList(lists: readonly string[], index: number, old: OldKey
   return undefined
 }
 
-/** The lists do not overlap, so any number of these conditions looks at each key at most once. */
-export function listUnchanged(path: string, index: number, tree: Tree): KeyCondition {
+/** The lists do not overlap, so all of these conditions together visit each key at most once. */
+export function listUnchangedCondition(path: string, index: number, tree: KeyLookup): KeyCondition {
   const prevExist = tree.find(path) !== undefined
   return { path, prevExist, prevIndex: undefined, prevValue: undefined, unchangedSince: prevExist ? index : undefined }
 }
 
-/** The search goes back in time, so the first change after the index has the last word on each key. */
-async function changedAfter(index: number, matters: (key: string) => boolean, past: Past): Promise<OldKeys> {
+/** The search goes back in time, so the earliest change after `index` determines the result for each key. */
+async function changedAfter(
+  index: number,
+  isRelevant: (key: string) => boolean,
+  history: HistoryReader,
+): Promise<OldKeys> {
   const old = new Map<string, OldKey | undefined>()
-  await past.search(Number.POSITIVE_INFINITY, (event) => {
+  await history.search(Number.POSITIVE_INFINITY, (event) => {
     if (event.index <= index) return true
     if (!changesPermanentKey(event)) return false
     const { node, prevNode, metadata } = event
-    // A directory comes into being without an event of its own.
+    // A directory can be created implicitly, without its own event.
     const wasThere = prevNode !== undefined && prevNode.createdIndex <= index && prevNode.expirationMs === undefined
-    if (matters(node.key)) old.set(node.key, wasThere ? prevNode : undefined)
-    for (const removed of metadata?.removed ?? []) if (matters(removed.key)) old.set(removed.key, removed)
+    if (isRelevant(node.key)) old.set(node.key, wasThere ? prevNode : undefined)
+    for (const removed of metadata?.removed ?? []) if (isRelevant(removed.key)) old.set(removed.key, removed)
     return false
   })
   return old
@@ -107,14 +123,14 @@ function listFinder(lists: readonly string[]): (key: string) => string | undefin
   return (key) => selfAndAncestors(key).find((path) => all.has(path))
 }
 
-/** Its names are 0, 1 and so on, without a gap. */
-function isNumbered(path: string, tree: Tree): boolean {
+/** Whether the directory's children are named 0, 1 and so on, without a gap. */
+function isNumbered(path: string, tree: KeyLookup): boolean {
   const size = tree.find(path)?.children?.size ?? 0
   for (let at = 0; at < size; at += 1) if (tree.find(joinKey(path, `${at}`)) === undefined) return false
   return size > 0
 }
 
-/** Parses each text once. Shapes beyond the bound count as missing. */
+/** Returns a decoder that parses each text only once. Shapes beyond `SHAPE_CHARS_MAX` are treated as missing. */
 function boundedDecoder(): typeof decodeShape {
   const decoded = new Map<string | undefined, DocumentNode | undefined>()
   let chars = 0

@@ -1,8 +1,7 @@
 /**
- * From the events of a change to the transaction that takes it back.
+ * Builds the transaction that reverts a change, from the change's events.
  *
- * Owns: what each key was before and after the change, whether it still is what the change left, and the order of the way back. A key counts
- * as unchanged while it has that value, so changes can be taken back one after the other.
+ * A key counts as unchanged while it has the value that the change gave it, so changes can be reverted one after another.
  */
 
 import { decodeShape, encodeShape, isShapeKey, revertedShape } from '../../document/shape.ts'
@@ -13,51 +12,60 @@ import { type Node, type NodeView, visibleModifiedIndex } from '../../store/tree
 import { parentPath, ROOT } from '../../store/tree/path.ts'
 import { makeTtl } from '../keys/parse.ts'
 
-/** What a key holds. Where this is undefined there is no such key. */
-export interface Content {
+/** The content of a key. In a `KeyTransition`, undefined means that the key does not exist. */
+export interface KeyContent {
   /** Undefined for a directory. */
   readonly value: string | undefined
-  /** What was left of it. Undefined: it is permanent. */
+  /** The remaining TTL, or undefined for a permanent key. */
   readonly ttlSeconds: number | undefined
 }
 
-export interface KeyStory {
-  readonly before: Content | undefined
-  after: Content | undefined
+export interface KeyTransition {
+  readonly before: KeyContent | undefined
+  after: KeyContent | undefined
 }
 
-export type Tree = Pick<Keyspace, 'find'>
+export type KeyLookup = Pick<Keyspace, 'find'>
 
-/** Of the shapes that one revert merges. Beyond it a changed shape is a conflict, like any other key. */
+/** The total size of the shapes that one revert merges. Beyond it, a changed shape is a conflict like any other key. */
 export const SHAPE_CHARS_MAX = 8 * 1024 * 1024
-const DIRECTORY: Content = { value: undefined, ttlSeconds: undefined }
+const DIRECTORY: KeyContent = { value: undefined, ttlSeconds: undefined }
 
-/** @param events in order. Those that removed directories have to say what these held. */
-export function storiesOf(events: readonly Event[]): ReadonlyMap<string, KeyStory> {
-  const stories = new Map<string, KeyStory>()
-  const note = (key: string, before: Content | undefined, after: Content | undefined): void => {
-    const story = stories.get(key)
-    if (story === undefined) stories.set(key, { before, after })
-    else story.after = after
+/**
+ * Returns each key's content before and after the events.
+ * @param events Oldest first. Events that removed a directory must list the removed keys.
+ */
+export function transitionsOf(events: readonly Event[]): ReadonlyMap<string, KeyTransition> {
+  const transitions = new Map<string, KeyTransition>()
+  const record = (key: string, before: KeyContent | undefined, after: KeyContent | undefined): void => {
+    const transition = transitions.get(key)
+    if (transition === undefined) transitions.set(key, { before, after })
+    else transition.after = after
   }
   for (const event of events) {
     const { node, prevNode, metadata } = event
-    note(node.key, prevNode && contentOf(prevNode), isRemoval(event) ? undefined : contentOf(node))
-    for (const { key, value } of metadata?.removed ?? []) note(key, { value, ttlSeconds: undefined }, undefined)
+    record(node.key, prevNode && contentOf(prevNode), isRemoval(event) ? undefined : contentOf(node))
+    for (const { key, value } of metadata?.removed ?? []) record(key, { value, ttlSeconds: undefined }, undefined)
     if (isRemoval(event)) continue
     for (let above = parentPath(node.key); above !== ROOT; above = parentPath(above)) {
-      const story = stories.get(above)
-      if (story !== undefined) story.after ??= DIRECTORY
+      const transition = transitions.get(above)
+      if (transition !== undefined) transition.after ??= DIRECTORY
     }
   }
-  return stories
+  return transitions
 }
 
-/** All changes of a document share its shape. A later one must not keep an earlier one, of other keys, from being taken back. */
-export function withPresentShapes(stories: ReadonlyMap<string, KeyStory>, tree: Tree): ReadonlyMap<string, KeyStory> {
-  const merged = new Map(stories)
+/**
+ * Merges later changes into the shape keys. All changes to a document share its shape, and a later change to other keys must not block the
+ * revert of an earlier one.
+ */
+export function withCurrentShapes(
+  transitions: ReadonlyMap<string, KeyTransition>,
+  tree: KeyLookup,
+): ReadonlyMap<string, KeyTransition> {
+  const merged = new Map(transitions)
   let chars = 0
-  for (const [key, { before, after }] of stories) {
+  for (const [key, { before, after }] of transitions) {
     const value = isShapeKey(key) ? tree.find(key)?.value : undefined
     if (value === undefined || value === after?.value) continue
     chars += value.length
@@ -69,11 +77,11 @@ export function withPresentShapes(stories: ReadonlyMap<string, KeyStory>, tree: 
   return merged
 }
 
-/** A key that no longer is what the change left. One with a TTL may have expired. */
-export function changedKey(stories: ReadonlyMap<string, KeyStory>, tree: Tree): string | undefined {
-  for (const [key, { after }] of stories) {
+/** Returns a key that has changed since the change to be reverted. A key with a TTL that has expired does not count. */
+export function findChangedKey(transitions: ReadonlyMap<string, KeyTransition>, tree: KeyLookup): string | undefined {
+  for (const [key, { after }] of transitions) {
     const node = tree.find(key)
-    if (!holds(node, after) && (node !== undefined || after?.ttlSeconds === undefined)) return key
+    if (!hasContent(node, after) && (node !== undefined || after?.ttlSeconds === undefined)) return key
   }
   return undefined
 }
@@ -83,11 +91,14 @@ export function changedKey(stories: ReadonlyMap<string, KeyStory>, tree: Tree): 
  *
  * The history does not keep the keys with a TTL that a removed directory held. So after such a removal, this key may have been moved from there.
  */
-export function unrestoredKey(stories: ReadonlyMap<string, KeyStory>, tree: Tree): string | undefined {
+export function findUnrestoredKey(
+  transitions: ReadonlyMap<string, KeyTransition>,
+  tree: KeyLookup,
+): string | undefined {
   const restored = new Map<string | undefined, number>()
-  for (const { before } of stories.values())
+  for (const { before } of transitions.values())
     if (before?.ttlSeconds !== undefined) restored.set(before.value, (restored.get(before.value) ?? 0) + 1)
-  for (const [key, { after }] of stories) {
+  for (const [key, { after }] of transitions) {
     if (after?.ttlSeconds === undefined || tree.find(key) === undefined) continue
     const left = restored.get(after.value) ?? 0
     if (left === 0) return key
@@ -101,79 +112,85 @@ export interface RevertPlan {
   readonly changes: readonly TransactionChange[]
 }
 
-export interface PlanOptions {
-  readonly tree: Tree
+export interface RevertPlanOptions {
+  readonly tree: KeyLookup
   readonly wallMs: number
-  /** Whether a directory came into being with a key of the change, and may go with it. */
-  readonly isByProduct: (directory: Node) => boolean
+  /** Whether a directory was created implicitly for a key of the change, and may be deleted with that key. */
+  readonly isImplicitDirectory: (directory: Node) => boolean
 }
 
-/** @returns the plan, or a directory that would have to go and has been filled since. */
+/** @returns The plan, or the path of a directory that would have to be deleted but has gained keys since. */
 export function planRevert(
-  stories: ReadonlyMap<string, KeyStory>,
-  options: PlanOptions,
+  transitions: ReadonlyMap<string, KeyTransition>,
+  options: RevertPlanOptions,
 ): RevertPlan | { filled: string } {
   const { tree, wallMs } = options
-  const differing = [...stories].filter(([key, { before }]) => !holds(tree.find(key), before))
-  const going = differing.filter(([key, { before }]) => isInTheWay(tree.find(key), before)).map(([key]) => key)
-  const deletes = deletesOf(new Set(going), stories, options)
+  const differing = [...transitions].filter(([key, { before }]) => !hasContent(tree.find(key), before))
+  const toDelete = differing.filter(([key, { before }]) => mustBeDeleted(tree.find(key), before)).map(([key]) => key)
+  const deletes = deletesOf(new Set(toDelete), transitions, options)
   if ('filled' in deletes) return deletes
   const sets = differing
     .flatMap(([key, { before }]) => (before === undefined ? [] : [setOf(key, before, tree.find(key), wallMs)]))
     // Shapes last, as `muster apply` writes them.
     .sort((a, b) => Number(isShapeKey(a.path)) - Number(isShapeKey(b.path)) || (a.path < b.path ? -1 : 1))
   return {
-    conditions: [...stories.keys()].map((key) => stillAsNow(key, tree.find(key))),
+    conditions: [...transitions.keys()].map((key) => unchangedCondition(key, tree.find(key))),
     changes: [...deletes, ...sets],
   }
 }
 
-/** What is inside a directory comes before it. */
+/** Returns the deletions, with children before their directory. */
 function deletesOf(
-  going: ReadonlySet<string>,
-  stories: ReadonlyMap<string, KeyStory>,
-  { tree, isByProduct }: PlanOptions,
+  toDelete: ReadonlySet<string>,
+  transitions: ReadonlyMap<string, KeyTransition>,
+  { tree, isImplicitDirectory }: RevertPlanOptions,
 ): TransactionChange[] | { filled: string } {
-  const candidates = new Set(going)
+  const candidates = new Set(toDelete)
   for (const key of candidates) {
     const parent = parentPath(key)
-    if (parent !== ROOT && !stories.has(parent) && isByProduct(tree.find(parent) as Node)) candidates.add(parent)
+    if (parent !== ROOT && !transitions.has(parent) && isImplicitDirectory(tree.find(parent) as Node))
+      candidates.add(parent)
   }
   const deletes: TransactionChange[] = []
-  const goneFrom = new Map<string, number>()
+  const deletedChildren = new Map<string, number>()
   for (const path of [...candidates].sort().reverse()) {
     const { dir, children } = tree.find(path) as Node
-    if ((children?.size ?? 0) > (goneFrom.get(path) ?? 0)) {
-      if (going.has(path)) return { filled: path }
+    if ((children?.size ?? 0) > (deletedChildren.get(path) ?? 0)) {
+      if (toDelete.has(path)) return { filled: path }
       continue
     }
     deletes.push({ kind: 'delete', path, dir, recursive: false })
-    goneFrom.set(parentPath(path), (goneFrom.get(parentPath(path)) ?? 0) + 1)
+    deletedChildren.set(parentPath(path), (deletedChildren.get(parentPath(path)) ?? 0) + 1)
   }
   return deletes
 }
 
-function setOf(path: string, { value, ttlSeconds }: Content, now: Node | undefined, wallMs: number): TransactionChange {
+function setOf(
+  path: string,
+  { value, ttlSeconds }: KeyContent,
+  now: Node | undefined,
+  wallMs: number,
+): TransactionChange {
   const ttl = ttlSeconds === undefined ? undefined : makeTtl(Math.max(1, ttlSeconds), wallMs)
   if (value === undefined && now?.dir === true) return { kind: 'update', path, value: '', ttl, refresh: false }
   return { kind: 'set', path, value: value ?? '', dir: value === undefined, ttl, refresh: false }
 }
 
-function stillAsNow(path: string, node: Node | undefined): KeyCondition {
+function unchangedCondition(path: string, node: Node | undefined): KeyCondition {
   const prevIndex = node && visibleModifiedIndex(node)
   return { path, prevExist: node !== undefined, prevIndex, prevValue: undefined, unchangedSince: undefined }
 }
 
-/** A file is written over, whatever takes its place. */
-function isInTheWay(node: Node | undefined, wanted: Content | undefined): boolean {
+/** A file that is to be replaced needs no deletion, because a set overwrites it with a value or a directory. */
+function mustBeDeleted(node: Node | undefined, wanted: KeyContent | undefined): boolean {
   return node !== undefined && (wanted === undefined || (node.dir && wanted.value !== undefined))
 }
 
-function holds(node: Node | undefined, content: Content | undefined): boolean {
+function hasContent(node: Node | undefined, content: KeyContent | undefined): boolean {
   if (node === undefined || content === undefined) return node === undefined && content === undefined
   return node.value === content.value && (node.deadlineMs === 0) === (content.ttlSeconds === undefined)
 }
 
-function contentOf({ value, expirationMs, ttlSeconds }: NodeView): Content {
+function contentOf({ value, expirationMs, ttlSeconds }: NodeView): KeyContent {
   return { value, ttlSeconds: expirationMs === undefined ? undefined : ttlSeconds }
 }

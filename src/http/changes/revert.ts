@@ -1,7 +1,7 @@
 /**
- * `POST /muster/v1/revert` with `{"index":N}`: takes back the change or transaction that the index belongs to, as a new transaction.
+ * `POST /muster/v1/revert` with `{"index":N}`: reverts the change or transaction at that index by writing a new transaction.
  *
- * Owns: finding its events, rights, and saying who has changed a key since. Leaves to others: the way back (`revert-plan.ts`).
+ * This file finds the events, checks permissions and reports conflicts. `revert-plan.ts` builds the transaction.
  */
 
 import { ErrorCode } from '../../api.ts'
@@ -9,83 +9,94 @@ import type { TransactionChange } from '../../store/commands/command.ts'
 import { type Event, isRemoval, matchesPastEvent } from '../../store/events/event.ts'
 import type { Keyspace } from '../../store/tree/keyspace.ts'
 import type { Node } from '../../store/tree/node.ts'
-import type { Rights } from '../access/rights.ts'
+import type { KeyAuthorizer } from '../access/key-authorizer.ts'
+import type { Chunks } from '../keys/chunks.ts'
 import { jsonTime } from '../keys/json.ts'
-import type { Pieces } from '../keys/pieces.ts'
-import { Refused, unauthorized } from '../keys/refused.ts'
-import type { Call } from './call.ts'
-import type { Past } from './past.ts'
-import { changedList, listUnchanged, oldItems, touchedLists } from './revert-lists.ts'
-import { changedKey, planRevert, storiesOf, unrestoredKey, withPresentShapes } from './revert-plan.ts'
+import { KeyApiError, unauthorizedError } from '../keys/key-api-error.ts'
+import type { RouteCall } from './call.ts'
+import type { HistoryReader } from './history-reader.ts'
+import { findChangedList, listUnchangedCondition, oldItems, touchedLists } from './revert-lists.ts'
+import { findChangedKey, findUnrestoredKey, planRevert, transitionsOf, withCurrentShapes } from './revert-plan.ts'
 import type { RevertBody } from './schemas.ts'
 import { commit } from './transaction.ts'
 
-export async function serveRevert(call: Call, { index, note: given, dryRun }: RevertBody, past: Past): Promise<void> {
+export async function serveRevert(
+  call: RouteCall,
+  { index, note: given, dryRun }: RevertBody,
+  history: HistoryReader,
+): Promise<void> {
   const { rights } = call
   await call.quorumRead()
-  const events = await eventsOf(index, past, rights)
-  const written = storiesOf(events)
-  for (const key of written.keys()) demandReading(rights, key)
+  const events = await eventsOf(index, history, rights)
+  const written = transitionsOf(events)
+  for (const key of written.keys()) enforceRead(rights, key)
   const transaction = events[0]?.metadata?.transaction
   const { firstIndex = index, lastIndex = index } = transaction ?? {}
 
-  const change = { stories: written, lastIndex, isTransaction: transaction !== undefined }
-  const lists = await touchedLists(change, call.member.store.tree, past)
-  // Before the comparison, because writes go on while it searches the history.
-  const guards = lists.map((list) => listUnchanged(list, call.member.store.storeIndex, call.member.store.tree))
-  const old = await oldItems(lists, lastIndex, past)
+  const change = { transitions: written, lastIndex, isTransaction: transaction !== undefined }
+  const lists = await touchedLists(change, call.member.store.tree, history)
+  // Build these conditions before the comparison, because writes continue while it searches the history.
+  const guards = lists.map((list) => listUnchangedCondition(list, call.member.store.storeIndex, call.member.store.tree))
+  const old = await oldItems(lists, lastIndex, history)
 
   const { tree, storeIndex } = call.member.store
-  const context = { past, rights, lastIndex, storeIndex }
-  const stories = withPresentShapes(written, tree)
-  const changed = changedKey(stories, tree)
-  if (changed !== undefined) throw await conflict(changed, false, context)
-  const list = changedList(lists, lastIndex, old, tree)
+  const context = { history, rights, lastIndex, storeIndex }
+  const transitions = withCurrentShapes(written, tree)
+  const changed = findChangedKey(transitions, tree)
+  if (changed !== undefined) throw await conflictError(changed, false, context)
+  const list = findChangedList(lists, lastIndex, old, tree)
   if (list !== undefined)
-    throw await conflict(list, true, context, `, and the list ${list} is reverted only as a whole`)
-  const lost = events.some(removesDirectory) ? unrestoredKey(stories, tree) : undefined
+    throw await conflictError(list, true, context, `, and the list ${list} is reverted only as a whole`)
+  const lost = events.some(removesDirectory) ? findUnrestoredKey(transitions, tree) : undefined
   if (lost !== undefined) {
     const why = `it removed a directory whose keys with a TTL were not kept, so ${lost} may be the only copy of one`
-    throw cannot(index, `${why}; move or delete that key first`)
+    throw cannotRevertError(index, `${why}; move or delete that key first`)
   }
-  const isByProduct = ({ key, createdIndex }: Node): boolean => {
-    // An item that was removed and restored since has a new directory, which must not stay behind as an empty item.
+  const isImplicitDirectory = ({ key, createdIndex }: Node): boolean => {
+    // An item that has since been removed and restored has a new directory, which must not be left behind as an empty item.
     const created = old.get(key)?.createdIndex ?? createdIndex
     return created >= firstIndex && created <= lastIndex && rights.may('write', key)
   }
-  const plan = planRevert(stories, { tree, wallMs: call.member.wallNowMs(), isByProduct })
-  if ('filled' in plan) throw await conflict(plan.filled, true, context)
-  if (plan.changes.length === 0) throw cannot(index, 'it has changed no value')
-  for (const change of plan.changes) rights.demandChange(change)
+  const plan = planRevert(transitions, { tree, wallMs: call.member.wallNowMs(), isImplicitDirectory })
+  if ('filled' in plan) throw await conflictError(plan.filled, true, context)
+  if (plan.changes.length === 0) throw cannotRevertError(index, 'it has changed no value')
+  for (const change of plan.changes) rights.enforceChange(change)
   const chars = plan.changes.reduce((sum, change) => sum + change.path.length + (newValueOf(change)?.length ?? 0), 0)
-  if (chars > call.limits.bodyBytesMax) throw cannot(index, 'the old values are more than one transaction may hold')
+  if (chars > call.limits.bodyBytesMax)
+    throw cannotRevertError(index, 'the old values are more than one transaction may hold')
 
   const note = given || `revert of ${firstIndex === lastIndex ? index : `${firstIndex} to ${lastIndex}`}`
   const conditions = [...plan.conditions, ...guards]
-  if (dryRun) call.answer(storeIndex, planAnswer(storeIndex, plan.changes, tree))
+  if (dryRun) call.respond(storeIndex, renderPlan(storeIndex, plan.changes, tree))
   else await commit(call, { kind: 'transaction', changes: plan.changes, conditions, note })
 }
 
-/** All events of the change, in order. @throws Refused */
-async function eventsOf(index: number, past: Past, rights: Rights): Promise<readonly Event[]> {
-  const found = await past.find(index + 1, () => true)
+/**
+ * Returns all events of the change, oldest first.
+ * @throws KeyApiError
+ */
+async function eventsOf(index: number, history: HistoryReader, rights: KeyAuthorizer): Promise<readonly Event[]> {
+  const found = await history.find(index + 1, () => true)
   const transaction = found?.metadata?.transaction
   if (found === undefined || (transaction?.lastIndex ?? found.index) < index) {
-    throw new Refused(ErrorCode.eventIndexCleared, `the history has no change at index ${index}`)
+    throw new KeyApiError(ErrorCode.eventIndexCleared, `the history has no change at index ${index}`)
   }
-  demandReading(rights, found.node.key)
+  enforceRead(rights, found.node.key)
   const events: Event[] = transaction === undefined ? [found] : []
   if (transaction !== undefined) {
-    await past.search(transaction.lastIndex + 1, (event) => {
+    await history.search(transaction.lastIndex + 1, (event) => {
       if (event.index >= transaction.firstIndex) events.push(event)
       return event.index <= transaction.firstIndex
     })
     if (events.length < transaction.eventCount) {
-      throw new Refused(ErrorCode.eventIndexCleared, `the history has only a part of the transaction at index ${index}`)
+      throw new KeyApiError(
+        ErrorCode.eventIndexCleared,
+        `the history has only a part of the transaction at index ${index}`,
+      )
     }
   }
   if (events.some((event) => removesDirectory(event) && event.metadata?.removed === undefined)) {
-    throw cannot(index, 'it removed a directory whose keys were not kept; restore them from a backup')
+    throw cannotRevertError(index, 'it removed a directory whose keys were not kept; restore them from a backup')
   }
   return events.reverse()
 }
@@ -94,30 +105,30 @@ function removesDirectory(event: Event): boolean {
   return isRemoval(event) && event.node.dir
 }
 
-/** The refusal does not name the key: its asker has given only an index. */
-function demandReading(rights: Rights, key: string): void {
-  if (!rights.require('read', key)) throw unauthorized('read the keys of this change')
+/** The error does not name the key, because the caller supplied only an index. */
+function enforceRead(rights: KeyAuthorizer, key: string): void {
+  if (!rights.require('read', key)) throw unauthorizedError('read the keys of this change')
 }
 
-function cannot(index: number, why: string): Refused {
-  return new Refused(ErrorCode.compareFailed, `the change at index ${index} cannot be reverted: ${why}`)
+function cannotRevertError(index: number, why: string): KeyApiError {
+  return new KeyApiError(ErrorCode.compareFailed, `the change at index ${index} cannot be reverted: ${why}`)
 }
 
-interface Context {
-  readonly past: Past
-  readonly rights: Rights
-  /** Of the change that was to be taken back. */
+interface ConflictContext {
+  readonly history: HistoryReader
+  readonly rights: KeyAuthorizer
+  /** The last index of the change that is being reverted. */
   readonly lastIndex: number
   readonly storeIndex: number
 }
 
-async function conflict(
+async function conflictError(
   key: string,
   isBelow: boolean,
-  { past, rights, lastIndex, storeIndex }: Context,
+  { history, rights, lastIndex, storeIndex }: ConflictContext,
   remark = '',
-): Promise<Refused> {
-  const last = await past.find(
+): Promise<KeyApiError> {
+  const last = await history.find(
     storeIndex + 1,
     (event) => event.index <= lastIndex || matchesPastEvent(key, isBelow, event),
   )
@@ -136,21 +147,21 @@ async function conflict(
     changed.index && `(index ${changed.index})`,
   ]
   const cause = [`${changedKey} has been changed since`, ...details.filter(Boolean)].join(' ') + remark
-  return new Refused(ErrorCode.compareFailed, cause, { index: storeIndex, fields: { changed } })
+  return new KeyApiError(ErrorCode.compareFailed, cause, { index: storeIndex, fields: { changed } })
 }
 
-/** The current values are read at once, because the tree moves on while the answer is sent. */
-function planAnswer(index: number, changes: readonly TransactionChange[], tree: Keyspace): Pieces {
-  const shown = changes.map((change) => ({
+/** The current values are read immediately, because the tree may change while the response is sent. */
+function renderPlan(index: number, changes: readonly TransactionChange[], tree: Keyspace): Chunks {
+  const planned = changes.map((change) => ({
     action: change.kind === 'delete' ? 'delete' : 'set',
     key: change.path,
     value: newValueOf(change),
     dir: change.kind === 'update' || ('dir' in change && change.dir) || undefined,
     prevValue: tree.find(change.path)?.value,
   }))
-  return (function* (): Pieces {
+  return (function* (): Chunks {
     yield `{"index":${index},"changes":[`
-    for (const [at, change] of shown.entries()) yield `${at === 0 ? '' : ','}${JSON.stringify(change)}`
+    for (const [at, change] of planned.entries()) yield `${at === 0 ? '' : ','}${JSON.stringify(change)}`
     return ']}\n'
   })()
 }

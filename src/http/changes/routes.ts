@@ -1,20 +1,18 @@
 /**
- * What muster adds to the keys: transactions, renewals, a stream of events, the history with its authors, and taking a change back.
- *
- * Owns: their paths. Leaves to others: each of them.
+ * Registers muster's extensions to the key API: transactions, renewals, event streams, history and revert.
  */
 
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import { asKeyError, Refused } from '../keys/refused.ts'
+import { asKeyError, KeyApiError } from '../keys/key-api-error.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { rewordRejections } from '../routing/errors.ts'
-import { Call } from './call.ts'
+import { RouteCall } from './call.ts'
 import type { EventStreams } from './event-streams.ts'
 import { serveHistory } from './history.ts'
-import { Past } from './past.ts'
+import { HistoryReader } from './history-reader.ts'
 import { serveRenewal } from './renew.ts'
 import { serveRevert } from './revert.ts'
-import type { EventsQuery, HistoryQuery, RenewBody, RevertBody, TransactionBody } from './schemas.ts'
+import type { EventsQuery, HistoryQuerystring, RenewBody, RevertBody, TransactionBody } from './schemas.ts'
 import { EVENTS, HISTORY, RENEW, REVERT, TRANSACTION } from './schemas.ts'
 import { serveTransaction } from './transaction.ts'
 
@@ -22,35 +20,43 @@ export async function changeRoutes(
   app: FastifyInstance,
   context: RouteContext & { readonly streams: EventStreams },
 ): Promise<void> {
-  const searches = context.share('historyReadsMax')
+  const searches = context.createLimit('historyReadsMax')
   const reads = { access: 'reader', bodyBytesMax: 0 } as const
-  // A body is JSON whatever its type says, so that `curl -d` will do: `access/csrf.ts` has kept pages of other sites out.
+  // A body is parsed as JSON whatever its content type, so that `curl -d` works. `access/csrf.ts` has already rejected cross-site requests.
   const writes = { access: 'writer', bodyBytesMax: context.limits.bodyBytesMax } as const
   rewordRejections(app, asKeyError)
-  /** Each route demands its rights before it changes anything. So after a denial it can begin again, with the latest roles. */
-  const judged = async (reply: FastifyReply, serve: (call: Call, isCaughtUp: boolean) => unknown): Promise<void> => {
+  /** Each route checks permissions before it changes anything. So after a denial it can safely be retried with the latest roles. */
+  const withAuthRetry = async (
+    reply: FastifyReply,
+    serve: (call: RouteCall, isCaughtUp: boolean) => unknown,
+  ): Promise<void> => {
     try {
-      await serve(new Call(context, reply), false)
+      await serve(new RouteCall(context, reply), false)
     } catch (error) {
-      if (!(error instanceof Refused) || error.status !== 401) throw error
+      if (!(error instanceof KeyApiError) || error.status !== 401) throw error
       await context.guard.admitAfterCatchUp(reply.request)
-      await serve(new Call(context, reply), true)
+      await serve(new RouteCall(context, reply), true)
     }
   }
 
   app.post<{ Body: TransactionBody }>('/muster/v1/txn', { schema: TRANSACTION, config: writes }, ({ body }, reply) =>
-    judged(reply, (call) => serveTransaction(call, body)),
+    withAuthRetry(reply, (call) => serveTransaction(call, body)),
   )
   app.post<{ Body: RenewBody }>('/muster/v1/renew', { schema: RENEW, config: writes }, ({ body }, reply) =>
-    judged(reply, (call, isCaughtUp) => serveRenewal(call, body, isCaughtUp)),
+    withAuthRetry(reply, (call, isCaughtUp) => serveRenewal(call, body, isCaughtUp)),
   )
   app.get<{ Querystring: EventsQuery }>('/muster/v1/events', { schema: EVENTS, config: reads }, ({ query }, reply) =>
-    judged(reply, (call) => context.streams.serve(call, query)),
+    withAuthRetry(reply, (call) => context.streams.serve(call, query)),
   )
-  app.get<{ Querystring: HistoryQuery }>('/muster/v1/history', { schema: HISTORY, config: reads }, ({ query }, reply) =>
-    judged(reply, (call) => serveHistory(call, query, new Past(context.member, searches, call.permit))),
+  app.get<{ Querystring: HistoryQuerystring }>(
+    '/muster/v1/history',
+    { schema: HISTORY, config: reads },
+    ({ query }, reply) =>
+      withAuthRetry(reply, (call) =>
+        serveHistory(call, query, new HistoryReader(context.member, searches, call.permit)),
+      ),
   )
   app.post<{ Body: RevertBody }>('/muster/v1/revert', { schema: REVERT, config: writes }, ({ body }, reply) =>
-    judged(reply, (call) => serveRevert(call, body, new Past(context.member, searches, call.permit))),
+    withAuthRetry(reply, (call) => serveRevert(call, body, new HistoryReader(context.member, searches, call.permit))),
   )
 }

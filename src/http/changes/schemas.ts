@@ -1,4 +1,4 @@
-/** What the routes of this folder take and answer. Each type is what its schema lets through. */
+/** The request and response schemas of the routes in this folder. Each type describes the data that its schema accepts. */
 
 import { RENEWED_KEYS_MAX, STREAM_KEYS_MAX, TRANSACTION_LIMITS } from '../../api.ts'
 import { closedObject, errorResponses, FLAG, indexedResponseOf, integer, TEXT } from '../routing/schema.ts'
@@ -126,7 +126,7 @@ export const EVENTS = {
   },
 }
 
-export interface HistoryQuery {
+export interface HistoryQuerystring {
   readonly key: string
   readonly before?: number
   readonly limit: number

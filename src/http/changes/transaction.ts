@@ -1,52 +1,55 @@
 /**
- * `POST /muster/v1/txn`.
+ * `POST /muster/v1/txn`: checks the permissions on every key, commits the transaction and sends the response.
  *
- * Owns: rights for every key and the answers. Leaves to others: the body (`transaction-body.ts`), what a transaction does (the store).
+ * `transaction-body.ts` parses the body.
  */
 
 import type { TransactionCommand } from '../../store/commands/command.ts'
 import type { CommandFailure } from '../../store/commands/outcome.ts'
 import type { Event } from '../../store/events/event.ts'
-import { Refused } from '../keys/refused.ts'
-import type { Call } from './call.ts'
-import { eventsAnswer } from './event-json.ts'
-import { demandFewRefreshedBytes, withFewRefreshedBytes } from './refreshed-values.ts'
+import { KeyApiError } from '../keys/key-api-error.ts'
+import type { RouteCall } from './call.ts'
+import { renderEventList } from './event-json.ts'
+import { capRefreshedValues, checkRefreshedBytes } from './refreshed-values.ts'
 import type { TransactionBody } from './schemas.ts'
-import { readTransaction } from './transaction-body.ts'
+import { parseTransaction } from './transaction-body.ts'
 
-/** The cause of a failed comparison holds the stored value, and an error is sent in one go. */
+/** The cause of a failed comparison contains the stored value, and errors are sent in one write, so the cause is truncated. */
 const CAUSE_CHARS_MAX = 64 * 1024
 
-export async function serveTransaction(call: Call, body: TransactionBody): Promise<void> {
-  const command = readTransaction(body, call.limits, call.member.wallNowMs())
+export async function serveTransaction(call: RouteCall, body: TransactionBody): Promise<void> {
+  const command = parseTransaction(body, call.limits, call.member.wallNowMs())
   const { rights } = call
-  for (const { path, unchangedSince } of command.conditions) rights.demand('read', path, unchangedSince !== undefined)
-  for (const change of command.changes) rights.demandChange(change)
-  demandFewRefreshedBytes(command.changes, call.member.store.tree)
+  for (const { path, unchangedSince } of command.conditions) rights.enforce('read', path, unchangedSince !== undefined)
+  for (const change of command.changes) rights.enforceChange(change)
+  checkRefreshedBytes(command.changes, call.member.store.tree)
   await commit(call, command)
 }
 
-/** Writes a transaction that may be written, and answers with its events. @throws Refused */
-export async function commit(call: Call, command: TransactionCommand): Promise<void> {
+/**
+ * Commits a transaction that has been authorized, and responds with its events.
+ * @throws KeyApiError
+ */
+export async function commit(call: RouteCall, command: TransactionCommand): Promise<void> {
   const outcome = await call.write(command)
-  if (!outcome.ok) throw refusalOf(command, outcome)
+  if (!outcome.ok) throw transactionError(command, outcome)
   const { index } = outcome.event
-  call.answer(index, eventsAnswer({ index }, withFewRefreshedBytes(outcome.events as readonly Event[])))
+  call.respond(index, renderEventList({ index }, capRefreshedValues(outcome.events as readonly Event[])))
 }
 
-function refusalOf(
+function transactionError(
   { conditions, changes }: TransactionCommand,
   { code, cause, storeIndex, part }: CommandFailure,
-): Refused {
+): KeyApiError {
   const position = part?.position ?? 0
   const condition = part?.list === 'conditions' ? conditions[position] : undefined
   if (condition === undefined) {
     const fields = { position, change: { key: changes[position]?.path } }
-    const shown = cause.length <= CAUSE_CHARS_MAX ? cause : `${cause.slice(0, CAUSE_CHARS_MAX).toWellFormed()}…`
-    return new Refused(code, shown, { index: storeIndex, fields })
+    const truncated = cause.length <= CAUSE_CHARS_MAX ? cause : `${cause.slice(0, CAUSE_CHARS_MAX).toWellFormed()}…`
+    return new KeyApiError(code, truncated, { index: storeIndex, fields })
   }
   const { path: key, prevExist, ...compared } = condition
   const isImplied = Object.values(compared).some((value) => value !== undefined)
   const fields = { position, condition: { key, prevExist: isImplied ? undefined : prevExist, ...compared } }
-  return new Refused(code, cause, { status: 412, index: storeIndex, fields })
+  return new KeyApiError(code, cause, { status: 412, index: storeIndex, fields })
 }

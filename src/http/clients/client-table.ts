@@ -1,34 +1,35 @@
 /**
- * Who has asked this member lately, and who was refused by a limit. A client is an address.
- *
- * Owns: the counts of the last one or two minutes, and naming a refused client in the log.
+ * Counts the requests and refusals of each client address over the last one to two minutes, and logs clients that a limit has refused.
  */
 
 import type { ClientJson, ClientsJson } from '../../api.ts'
 import type { Log } from '../../platform/logger.ts'
 
 const WINDOW_MS = 60_000
-/** Addresses counted in a window. Further ones share the row `others`. */
+/** The most addresses tracked per window. Further addresses share the row `others`. */
 const CLIENTS_MAX = 20_000
-/** Rows of each list, and lines of the log in a window. */
-const NAMED_MAX = 10
+/** The most rows in each list of the report, and the most log lines per window. */
+const LISTED_MAX = 10
 
 const ADDRESS = Symbol('address')
 
-/** A connection. One from within this process has no address. */
-export interface Peer {
+/** A client connection. In-process connections have no address. */
+export interface ClientSocket {
   readonly remoteAddress?: string | undefined
   [ADDRESS]?: string
 }
 
-/** Without the prefix that a socket for both families gives to IPv4. It is kept, because a closed socket may not tell any more. */
-export function clientOf(peer: Peer): string {
-  peer[ADDRESS] ??= peer.remoteAddress?.replace(/^::ffff:/, '') ?? 'local'
-  return peer[ADDRESS]
+/**
+ * Returns the client's address, without the `::ffff:` prefix of dual-stack sockets. It is cached, because a closed socket may no longer
+ * report it.
+ */
+export function clientOf(socket: ClientSocket): string {
+  socket[ADDRESS] ??= socket.remoteAddress?.replace(/^::ffff:/, '') ?? 'local'
+  return socket[ADDRESS]
 }
 
 export class ClientTable {
-  /** Since the start. */
+  /** The total since startup. */
   refusals = 0
   readonly #log: Log
   #current = new Map<string, ClientJson>()
@@ -43,20 +44,20 @@ export class ClientTable {
     closing.addEventListener('abort', () => clearInterval(timer), { once: true })
   }
 
-  asked(peer: Peer): void {
-    this.#rowOf(peer).requests += 1
+  recordRequest(socket: ClientSocket): void {
+    this.#rowOf(socket).requests += 1
   }
 
-  loggedIn(peer: Peer, user: string): void {
-    this.#rowOf(peer).user = user
+  recordLogin(socket: ClientSocket, user: string): void {
+    this.#rowOf(socket).user = user
   }
 
-  refused(peer: Peer, limit: string): void {
-    const row = this.#rowOf(peer)
+  recordRefusal(socket: ClientSocket, limit: string): void {
+    const row = this.#rowOf(socket)
     this.refusals += 1
     row.refused += 1
     row.limit = limit
-    if (row.refused > 1 || this.#lines >= NAMED_MAX) return
+    if (row.refused > 1 || this.#lines >= LISTED_MAX) return
     this.#lines += 1
     this.#log.warn(
       { client: row.address, user: row.user, limit },
@@ -75,15 +76,15 @@ export class ClientTable {
       [...rows.values()]
         .filter((row) => row[count] > 0)
         .sort((a, b) => b[count] - a[count])
-        .slice(0, NAMED_MAX)
+        .slice(0, LISTED_MAX)
     const seconds = Math.ceil((performance.now() - this.#previousFromMs) / 1000)
     return { seconds, busiest: top('requests'), refused: top('refused') }
   }
 
-  #rowOf(peer: Peer): ClientJson {
-    const known = this.#current.get(clientOf(peer))
+  #rowOf(socket: ClientSocket): ClientJson {
+    const known = this.#current.get(clientOf(socket))
     if (known !== undefined) return known
-    const address = this.#current.size < CLIENTS_MAX ? clientOf(peer) : 'others'
+    const address = this.#current.size < CLIENTS_MAX ? clientOf(socket) : 'others'
     const row = this.#current.get(address) ?? { address, requests: 0, refused: 0 }
     this.#current.set(address, row)
     return row

@@ -1,4 +1,7 @@
-/** `/muster/v1/clients`: who keeps this member busy, and whom it refuses. For root and monitors, since it shows addresses and users. */
+/**
+ * `GET /muster/v1/clients`: lists the busiest clients and the refused clients. Restricted to root and monitors, since it shows addresses
+ * and users.
+ */
 
 import type { FastifyInstance } from 'fastify'
 import type { RouteContext } from '../routing/context.ts'

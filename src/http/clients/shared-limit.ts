@@ -1,14 +1,14 @@
 /**
- * A limit that all clients share, and that one of them cannot use up for the others.
+ * A limit that all clients share, but that one client cannot exhaust for the others.
  *
- * One client may take all of it: behind a proxy there is only one. But while anybody holds more than a quarter, those who hold less may go a
- * quarter beyond the limit.
+ * One client may use all of it, since behind a proxy there is only one address. But while any client holds more than a quarter, clients
+ * that hold less may exceed the limit by a quarter.
  */
-import { type ClientTable, clientOf, type Peer } from './client-table.ts'
+import { type ClientSocket, type ClientTable, clientOf } from './client-table.ts'
 
 const SHARE = 1 / 4
 
-/** The most that all clients together can hold under a limit. Bounds further inside must allow it. */
+/** Returns the most that all clients together can hold under a limit. Limits in lower layers must allow this much. */
 export function withReserve(max: number): number {
   return max + Math.ceil(max * SHARE)
 }
@@ -17,41 +17,44 @@ export class SharedLimit {
   readonly #max: number
   readonly #share: number
   readonly #name: string
-  readonly #clients: Pick<ClientTable, 'refused'> | undefined
+  readonly #clients: Pick<ClientTable, 'recordRefusal'> | undefined
   readonly #held = new Map<string, number>()
   #taken = 0
-  /** Clients that hold more than their share. */
+  /** The number of clients that hold more than their share. */
   #heavy = 0
 
-  /** @param name As docs/limits.md has it. @param clients hears who was refused. */
-  constructor(max: number, name = '', clients?: Pick<ClientTable, 'refused'>) {
+  /**
+   * @param name The limit's name in docs/limits.md.
+   * @param clients Records the refusals.
+   */
+  constructor(max: number, name = '', clients?: Pick<ClientTable, 'recordRefusal'>) {
     this.#max = max
     this.#share = Math.ceil(max * SHARE)
     this.#name = name
     this.#clients = clients
   }
 
-  /** False: the client is refused. */
-  take(peer: Peer, amount = 1): boolean {
-    if (this.#taken + amount > this.#max && !this.#fitsReserve(peer, amount)) {
-      this.#clients?.refused(peer, this.#name)
+  /** Returns false if the limit is reached for this client. */
+  tryAcquire(socket: ClientSocket, amount = 1): boolean {
+    if (this.#taken + amount > this.#max && !this.#fitsReserve(socket, amount)) {
+      this.#clients?.recordRefusal(socket, this.#name)
       return false
     }
-    this.#add(peer, amount)
+    this.#add(socket, amount)
     return true
   }
 
-  give(peer: Peer, amount = 1): void {
-    this.#add(peer, -amount)
+  release(socket: ClientSocket, amount = 1): void {
+    this.#add(socket, -amount)
   }
 
-  #fitsReserve(peer: Peer, amount: number): boolean {
-    const isLight = (this.#held.get(clientOf(peer)) ?? 0) + amount <= this.#share
+  #fitsReserve(socket: ClientSocket, amount: number): boolean {
+    const isLight = (this.#held.get(clientOf(socket)) ?? 0) + amount <= this.#share
     return isLight && this.#heavy > 0 && this.#taken + amount <= withReserve(this.#max)
   }
 
-  #add(peer: Peer, amount: number): void {
-    const client = clientOf(peer)
+  #add(socket: ClientSocket, amount: number): void {
+    const client = clientOf(socket)
     const before = this.#held.get(client) ?? 0
     const after = before + amount
     if (after === 0) this.#held.delete(client)

@@ -1,37 +1,37 @@
 /**
- * How many connections there are, over all listeners of a server.
+ * Limits the number of connections across all listeners of a server.
  *
- * Owns: the count, closing those that are too many, saying so without filling the log, and saying when the files of this process
- * run out, whoever has them.
+ * Closes excess connections with a rate-limited warning. Also warns when the process is about to run out of file descriptors, whatever is
+ * using them.
  */
 
 import type { Duplex } from 'node:stream'
 import type { Log } from '../../platform/logger.ts'
 import type { ClientTable } from '../clients/client-table.ts'
-import { clientOf, type Peer } from '../clients/client-table.ts'
+import { type ClientSocket, clientOf } from '../clients/client-table.ts'
 import type { HttpLimits } from '../limits.ts'
 
-/** Between two lines about the same, at least. Milliseconds. */
-const WARNING_MS = 1000
-/** With fewer descriptors left than this, the next connections may find none. */
+/** The minimum time between two warnings of the same kind. */
+const WARNING_INTERVAL_MS = 1000
+/** With fewer free descriptors than this, the next connections may fail. */
 const FILES_LEFT_MIN = 4
 
-/** Of the limit. When that is reached, a client with more loses its oldest connection to a client with less. */
+/** A client's fair share of the limit. At the limit, a client above its share loses its oldest connection to a client below it. */
 const SHARE = 1 / 4
 
-type Connection = Duplex & Peer
+type ClientConnection = Duplex & ClientSocket
 
 /** The open connections of one server. */
 export class ConnectionLimit {
   readonly #connectionsMax: number
   readonly #openFilesMax: number
-  readonly #refused: RareWarning
-  readonly #filesOut: RareWarning
-  readonly #failed: RareWarning
+  readonly #refused: ThrottledWarning
+  readonly #outOfFiles: ThrottledWarning
+  readonly #failed: ThrottledWarning
   readonly #clients: ClientTable | undefined
-  readonly #byClient = new Map<string, Set<Connection>>()
+  readonly #byClient = new Map<string, Set<ClientConnection>>()
   /** The connections of each client that has more than its share. */
-  readonly #heavy = new Set<Set<Connection>>()
+  readonly #heavy = new Set<Set<ClientConnection>>()
   #open = 0
 
   constructor(
@@ -42,47 +42,47 @@ export class ConnectionLimit {
     this.#clients = clients
     this.#connectionsMax = connectionsMax
     this.#openFilesMax = openFilesMax
-    this.#refused = new RareWarning((refused) => {
+    this.#refused = new ThrottledWarning((refused) => {
       log.warn({ connectionsMax, refused }, 'connections were refused: the connection limit is reached')
     })
-    this.#filesOut = new RareWarning(() => {
+    this.#outOfFiles = new ThrottledWarning(() => {
       log.warn(
         { openFilesMax, connections: this.#open },
         'this process has reached its limit of open files: new connections are reset; raise "ulimit -n" (LimitNOFILE)',
       )
     })
-    this.#failed = new RareWarning((failed, error) => {
+    this.#failed = new ThrottledWarning((failed, error) => {
       log.warn({ err: error, failed }, 'connections could not be accepted')
     })
   }
 
-  /** Those that are open now. */
+  /** The number of open connections. */
   get open(): number {
     return this.#open
   }
 
-  /** A listener has accepted one: it is counted while it lasts, or closed at once. */
-  take(socket: Connection): void {
+  /** Counts a newly accepted connection until it closes, or closes it immediately if there is no capacity. */
+  admit(socket: ClientConnection): void {
     const own = this.#byClient.get(clientOf(socket)) ?? new Set()
     if (this.#open >= this.#connectionsMax) {
       const [heavy = []] = own.size < this.#share ? this.#heavy : []
-      const [loser = socket] = heavy
-      this.#forget(loser)
-      loser.destroy()
-      this.#refused.happened()
-      this.#clients?.refused(loser, 'connectionsMax')
-      if (loser === socket) return
+      const [evicted = socket] = heavy
+      this.#forget(evicted)
+      evicted.destroy()
+      this.#refused.record()
+      this.#clients?.recordRefusal(evicted, 'connectionsMax')
+      if (evicted === socket) return
     }
     this.#open += 1
     this.#byClient.set(clientOf(socket), own.add(socket))
     if (own.size > this.#share) this.#heavy.add(own)
     socket.on('close', () => this.#forget(socket))
-    // What cannot be accepted for want of a descriptor is reset by libuv without a word. But the system gives the lowest number
-    // that is free, so one near the limit says that all below are taken.
-    if (descriptorOf(socket) >= this.#openFilesMax - FILES_LEFT_MIN) this.#filesOut.happened()
+    // libuv silently resets connections that cannot be accepted for lack of a descriptor. But the kernel assigns the lowest free number, so
+    // a descriptor near the limit shows that all lower ones are in use.
+    if (descriptorOf(socket) >= this.#openFilesMax - FILES_LEFT_MIN) this.#outOfFiles.record()
   }
 
-  #forget(socket: Connection): void {
+  #forget(socket: ClientConnection): void {
     const own = this.#byClient.get(clientOf(socket))
     if (own?.delete(socket) !== true) return
     this.#open -= 1
@@ -94,38 +94,38 @@ export class ConnectionLimit {
     return Math.ceil(this.#connectionsMax * SHARE)
   }
 
-  /** A listener that listens could not accept one. */
-  failed(error: Error): void {
-    this.#failed.happened(error)
+  /** Reports that a listener failed to accept a connection. */
+  onAcceptError(error: Error): void {
+    this.#failed.record(error)
   }
 }
 
-/** Of what happens often, one line a second with how often it was. */
-class RareWarning {
-  readonly #say: (times: number, error: Error | undefined) => void
+/** Logs a recurring event at most once a second, with the number of occurrences. */
+class ThrottledWarning {
+  readonly #log: (times: number, error: Error | undefined) => void
   #times = 0
   #timer: NodeJS.Timeout | undefined
 
-  constructor(say: (times: number, error: Error | undefined) => void) {
-    this.#say = say
+  constructor(log: (times: number, error: Error | undefined) => void) {
+    this.#log = log
   }
 
-  happened(error?: Error): void {
+  record(error?: Error): void {
     this.#times += 1
     if (this.#timer === undefined) this.#warn(error)
   }
 
   #warn(error?: Error): void {
-    this.#say(this.#times, error)
+    this.#log(this.#times, error)
     this.#times = 0
     this.#timer = setTimeout(() => {
       this.#timer = undefined
       if (this.#times > 0) this.#warn()
-    }, WARNING_MS).unref()
+    }, WARNING_INTERVAL_MS).unref()
   }
 }
 
-/** Its file descriptor, which node:net tells nowhere else; -1 for what has none. */
+/** Returns the socket's file descriptor, or -1 if it has none. node:net has no public API for it. */
 function descriptorOf(socket: Duplex & { readonly _handle?: { readonly fd?: number } | null }): number {
   return socket._handle?.fd ?? -1
 }

@@ -1,14 +1,14 @@
 /**
- * Clients that close their sending side and wait for their answers, as `nc -N` and socat do.
+ * Supports clients that close their sending side and then wait for the responses, as `nc -N` and socat do.
  *
- * Owns: keeping such a connection until it has its answers, and the exception for answers that may never come. Leaves to others: the same
- * for plain requests (`../fast-path/connections.ts`).
+ * Such a connection stays open until all responses are sent, unless a response may never come. `../fast-path/connections.ts` does the same
+ * for the fast path.
  */
 import type { Server, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
-import { endAfterAnswers } from './pipelining.ts'
+import { endAfterResponses } from './pipelining.ts'
 
-/** Keeps `node:http` from ending a connection as soon as its client has. Each of its connections needs `answerBeforeEnd`. */
+/** Keeps `node:http` from ending a connection as soon as the client half-closes it. Call `respondBeforeEnd` for each connection. */
 export function allowHalfClose(server: Server): void {
   Object.assign(server, { httpAllowHalfOpen: true })
 }
@@ -17,14 +17,17 @@ export function allowsHalfClose(server: Server): boolean {
   return (server as { readonly httpAllowHalfOpen?: boolean }).httpAllowHalfOpen === true
 }
 
-/** `node:http` marks the last answer itself, but forgets the mark when it writes a head without `Connection`. */
-export function answerBeforeEnd(socket: Duplex): void {
-  socket.on('end', () => endAfterAnswers(socket))
+/**
+ * Ends a half-closed connection after its last response. `node:http` marks the last response itself, but loses the mark when it writes
+ * headers without `Connection`.
+ */
+export function respondBeforeEnd(socket: Duplex): void {
+  socket.on('end', () => endAfterResponses(socket))
 }
 
 /**
- * For an answer that waits without a bound: its connection ends when the client stops sending. Until something is written, TCP does not
- * tell such a client from one that has gone.
+ * For a response that may wait indefinitely: ends the connection when the client stops sending. Until something is written, TCP cannot
+ * distinguish a half-closed client from a disconnected one.
  */
 export function endWithClient(response: ServerResponse): void {
   const { socket } = response.req

@@ -1,8 +1,7 @@
 /**
- * Listeners for HTTP: node:http servers that share one function, one count of connections and one end.
+ * A group of node:http servers that share one request handler and one connection limit, and shut down together.
  *
- * Owns: listening, what `node:http` is told about limits, shutting down. Leaves to others: requests, and bytes that are none
- * (parser-fallback).
+ * This file configures `node:http`, listens and closes. `parser-fallback.ts` handles input that the parser rejects.
  */
 
 import assert from 'node:assert'
@@ -14,58 +13,64 @@ import { type Duplex, duplexPair } from 'node:stream'
 import type { Log } from '../../platform/logger.ts'
 import { declineUpgrade, resumeAfterOffers } from '../../platform/upgrade-offers.ts'
 import type { ClientTable } from '../clients/client-table.ts'
-import type { PlainHandler, Successor } from '../fast-path/connection.ts'
-import { PlainConnections } from '../fast-path/connections.ts'
+import type { FallbackServer, FastPathHandler } from '../fast-path/connection.ts'
+import { FastPathConnections } from '../fast-path/connections.ts'
 import { Detour } from '../fast-path/detour.ts'
 import type { HttpLimits } from '../limits.ts'
 import { EtcdResponse } from '../response/etcd-response.ts'
 import { logFailures } from '../response/internal-errors.ts'
-import type { Listener } from '../routing/request-listener.ts'
+import type { HttpListener } from '../routing/request-listener.ts'
 import { ConnectionLimit } from './connection-limit.ts'
-import { allowHalfClose, allowsHalfClose, answerBeforeEnd } from './half-close.ts'
-import { handleParseErrors, httpEvent, readAgain } from './parser-fallback.ts'
-import { inOrder } from './pipelining.ts'
+import { allowHalfClose, allowsHalfClose, respondBeforeEnd } from './half-close.ts'
+import { handleParseErrors, httpEvent, reparseConnection } from './parser-fallback.ts'
+import { serializeRequests } from './pipelining.ts'
 import { RelayedConnection } from './relayed-connection.ts'
 
-/** TCP asks a silent client after this long whether it is still there. Milliseconds. */
+/** How long a connection is idle before TCP keep-alive probes begin. */
 const KEEP_ALIVE_PROBE_MS = 30_000
-/** Looks for the end of connections while closing. Milliseconds. */
-const CLOSE_LOOK_MS = 20
-/** What a URL leaves out. */
+/** How often idle connections are closed during shutdown. */
+const CLOSE_POLL_INTERVAL_MS = 20
+/** The port of a URL that does not specify one. */
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443 }
 
-/** Makes the server behind an https URL, told what `node:http` is told, and whether it serves an http URL of the same address. */
-export type MakeSecureServer = (options: ServerOptions, listener: Listener, alsoPlain: boolean) => Server
+/**
+ * Creates the server for an https URL, from the same options as `node:http`. `alsoPlain` is true if the server must also serve unencrypted
+ * HTTP on the same address.
+ */
+export type MakeSecureServer = (options: ServerOptions, listener: HttpListener, alsoPlain: boolean) => Server
 
 export interface ListenersOptions {
-  readonly listener: Listener
+  readonly listener: HttpListener
   readonly limits: HttpLimits
   readonly log: Log
-  /** Hears whose connections were refused. */
+  /** Records the clients whose connections were refused. */
   readonly clients?: ClientTable
-  /** Missing: https URLs cannot be listened at. */
+  /** Without it, https URLs are not supported. */
   readonly makeSecureServer?: MakeSecureServer | undefined
-  /** Serves plain requests. Missing: they are like any other. */
-  readonly servePlain?: PlainHandler | undefined
-  /** Whether a client that stops sending still gets its answers. Then all that wait without a bound must call `endWithClient`. */
-  readonly answersHalfClosed?: boolean
+  /** Handles fast-path requests. Without it, all requests go through `node:http`. */
+  readonly servePlain?: FastPathHandler | undefined
+  /**
+   * Whether a client that half-closes its connection still gets its responses. If so, every handler that may wait indefinitely must call
+   * `endWithClient`.
+   */
+  readonly supportsHalfClose?: boolean
 }
 
 /** Any number of listeners for one purpose. */
 export class Listeners {
-  readonly #listener: Listener
+  readonly #listener: HttpListener
   readonly #limits: HttpLimits
   readonly #log: Log
   readonly #connections: ConnectionLimit
   readonly #makeSecureServer: MakeSecureServer | undefined
-  readonly #plain: PlainConnections | undefined
-  readonly #answersHalfClosed: boolean
-  /** In the order of their URLs; one with two URLs is there twice. */
+  readonly #fastPath: FastPathConnections | undefined
+  readonly #supportsHalfClose: boolean
+  /** In the order of the URLs. A server with two URLs appears twice. */
   readonly #listening: { readonly server: Server; readonly protocol: string }[] = []
-  /** Whose addresses were taken over. Connections may be left there. */
-  readonly #former: Server[] = []
-  /** Our ends of connections from within this process. */
-  readonly #inner = new Set<Duplex>()
+  /** The servers whose sockets were taken over. They may still have open connections. */
+  readonly #formerServers: Server[] = []
+  /** The server ends of in-process connections. */
+  readonly #inProcess = new Set<Duplex>()
 
   constructor({
     clients,
@@ -73,27 +78,26 @@ export class Listeners {
     limits,
     log,
     makeSecureServer,
-    servePlain,
-    answersHalfClosed = false,
+    servePlain: serveFastPath,
+    supportsHalfClose = false,
   }: ListenersOptions) {
-    this.#answersHalfClosed = answersHalfClosed
-    const ordered = inOrder(listener, limits.pipelinedMax)
+    this.#supportsHalfClose = supportsHalfClose
+    const ordered = serializeRequests(listener, limits.pipelinedMax)
     this.#listener = (request, response) => {
-      if (request.socket instanceof Detour) request.socket.attend(response)
+      if (request.socket instanceof Detour) request.socket.trackResponse(response)
       ordered(request, response)
     }
     this.#limits = limits
     this.#log = log
     this.#connections = new ConnectionLimit(limits, log, clients)
     this.#makeSecureServer = makeSecureServer
-    this.#plain = servePlain && new PlainConnections({ serve: servePlain, limits, log })
+    this.#fastPath = serveFastPath && new FastPathConnections({ serve: serveFastPath, limits, log })
   }
 
   /**
-   * Listens at every URL, or at none: when one fails the others are closed again and its error is thrown. May be called again
-   * for more.
-   * @param urls `http:`, and `https:` where `makeSecureServer` was given; port 0 takes any free port. An http and an https URL of one
-   * address share it: what clients send first tells them apart.
+   * Listens on all URLs or on none: if one fails, the others are closed and its error is thrown. May be called again to add URLs.
+   * @param urls `http:` URLs, or `https:` if `makeSecureServer` was given. Port 0 selects any free port. An http and an https URL with the
+   * same address share a socket, and the client's first bytes select the protocol.
    */
   async listen(urls: readonly URL[]): Promise<void> {
     const servers = new Map<URL, Server>()
@@ -112,26 +116,24 @@ export class Listeners {
     for (const url of urls) this.#listening.push({ server: servers.get(url) as Server, protocol: url.protocol })
   }
 
-  /**
-   * Listens where `other` did until now, without a moment in which nobody does. Connections that were accepted there get their answer there.
-   */
+  /** Takes over the listening sockets of `other` without a gap. Connections that `other` has already accepted are still served by it. */
   async takeOver(other: Listeners): Promise<void> {
     for (const [from, shared] of Map.groupBy(other.#listening.splice(0), ({ server }) => server)) {
       const server = this.#makeServer(new Set(shared.map(({ protocol }) => protocol)))
-      // Both have the one socket now, and whoever took it last accepts its connections.
+      // Both servers now share the socket, and the one that started listening last accepts its connections.
       server.listen(from)
       await once(server, 'listening')
-      this.#former.push(from)
+      this.#formerServers.push(from)
       for (const { protocol } of shared) this.#listening.push({ server, protocol })
     }
   }
 
-  /** Connections that are open now. */
+  /** The number of open connections. */
   get connections(): number {
     return this.#connections.open
   }
 
-  /** Where these listen, with true ports, in the order in which they were told to. */
+  /** Returns the URLs with their actual ports, in the order in which they were given. */
   addresses(): readonly URL[] {
     return this.#listening.map(({ server, protocol }) => {
       const { address, family, port } = server.address() as AddressInfo
@@ -140,45 +142,45 @@ export class Listeners {
   }
 
   /**
-   * One more connection, from within this process: no port and no TLS between the two, and otherwise like any other.
-   * @returns the client's end. It is closed already when there are as many connections as there may be.
-   * @throws Error when nothing is listened at.
+   * Opens an in-process connection. It uses no port and no TLS, but is otherwise like any other.
+   * @returns The client's end. It is already closed if the connection limit is reached.
+   * @throws Error if the server is not listening.
    */
   connect(): Duplex {
     const [server] = this.#servers()
     if (server?.listening !== true) throw new Error('this server serves nobody')
     const [ours, theirs] = duplexPair()
-    // What a socket has and HTTP asks for: an end of both sides once all is written.
+    // node:http needs this socket method, which closes both directions once all data is written.
     Object.assign(ours, { destroySoon: () => ours.end(() => ours.destroy()) })
-    this.#inner.add(ours)
+    this.#inProcess.add(ours)
     ours.on('close', () => {
-      this.#inner.delete(ours)
+      this.#inProcess.delete(ours)
       theirs.destroy()
     })
     theirs.on('close', () => ours.destroy())
-    this.#connections.take(ours)
+    this.#connections.admit(ours)
     if (!ours.destroyed) server.emit(httpEvent(server), ours)
     return theirs
   }
 
-  /** Stops accepting, closes idle connections as they come to rest, and the others after `graceMs`. */
+  /** Stops accepting connections, closes each connection when it becomes idle, and closes the rest after `graceMs`. */
   async close(graceMs: number): Promise<void> {
-    const servers = [...this.#servers(), ...this.#former]
-    const closed = [...servers, ...this.#inner].map((open) => once(open, 'close'))
+    const servers = [...this.#servers(), ...this.#formerServers]
+    const closed = [...servers, ...this.#inProcess].map((open) => once(open, 'close'))
     for (const server of servers) server.close()
-    for (const server of this.#former) server.closeAllConnections()
+    for (const server of this.#formerServers) server.closeAllConnections()
     const closeIdle = (): void => {
       for (const server of servers) server.closeIdleConnections()
-      this.#plain?.closeIdle()
+      this.#fastPath?.closeIdle()
     }
     closeIdle()
-    const look = setInterval(closeIdle, CLOSE_LOOK_MS)
+    const poll = setInterval(closeIdle, CLOSE_POLL_INTERVAL_MS)
     const timer = setTimeout(() => {
       for (const server of servers) server.closeAllConnections()
-      this.#plain?.closeAll()
+      this.#fastPath?.closeAll()
     }, graceMs)
     await Promise.all(closed)
-    clearInterval(look)
+    clearInterval(poll)
     clearTimeout(timer)
   }
 
@@ -191,35 +193,35 @@ export class Listeners {
     const options: ServerOptions = {
       ServerResponse: EtcdResponse as typeof ServerResponse,
       noDelay: true,
-      // Requests without a body, most of all, then carry no stream that has to be wound down.
+      // Most requests have no body. This saves setting up and ending a stream for them.
       optimizeEmptyRequests: true,
       keepAlive: true,
       keepAliveInitialDelay: KEEP_ALIVE_PROBE_MS,
       // etcd never closes an idle connection, and its clients do not expect it.
       keepAliveTimeout: 0,
-      // Looked at with the other rules, and answered in etcd's words (request/protocol-checks.ts).
+      // request/protocol-checks.ts checks the header instead, and responds as etcd does.
       requireHostHeader: false,
       maxHeaderSize: limits.headBytesMax,
       headersTimeout: limits.headMsMax,
       requestTimeout: limits.requestMsMax,
-      connectionsCheckingInterval: limits.slowLookMs,
+      connectionsCheckingInterval: limits.timeoutCheckIntervalMs,
       shouldUpgradeCallback: declineUpgrade,
     }
     const server = protocols.has('https:')
       ? this.#secureServer(options, protocols.has('http:'))
       : createServer(options, this.#listener)
     server.on('connection', (socket: Socket) => {
-      if (!(socket instanceof RelayedConnection) && !this.#inner.has(socket)) this.#connections.take(socket)
+      if (!(socket instanceof RelayedConnection) && !this.#inProcess.has(socket)) this.#connections.admit(socket)
     })
-    // Before it listens, whoever waits for that hears of it. Later it is a connection that could not be accepted, and with nobody to
-    // hear of it the process would end.
+    // `listen` reports errors that occur before the server is listening. A later error is a failed accept, which would crash the process
+    // without this listener.
     server.on('error', (error) => {
-      if (server.listening) this.#connections.failed(error)
+      if (server.listening) this.#connections.onAcceptError(error)
     })
     logFailures(server, this.#log)
     handleParseErrors(server)
-    if (this.#answersHalfClosed) allowHalfClose(server)
-    if (this.#answersHalfClosed || this.#plain !== undefined) receiveConnections(server, this.#plain)
+    if (this.#supportsHalfClose) allowHalfClose(server)
+    if (this.#supportsHalfClose || this.#fastPath !== undefined) receiveConnections(server, this.#fastPath)
     else server.on(httpEvent(server), resumeAfterOffers)
     return server
   }
@@ -230,7 +232,7 @@ export class Listeners {
   }
 }
 
-/** URLs that share an address, in the order of the first of each. Port 0 is another one for each. */
+/** Groups the URLs by address, in order of first appearance. Each URL with port 0 is a separate address. */
 function byAddress(urls: readonly URL[]): Iterable<readonly [URL, ...URL[]]> {
   const groups = Map.groupBy(urls, (url) => (url.port === '0' ? url : `${url.hostname} ${portOf(url)}`))
   return groups.values() as Iterable<[URL, ...URL[]]>
@@ -241,32 +243,33 @@ function portOf({ port, protocol }: URL): number {
 }
 
 /**
- * Takes connections before `node:http` does, after their handshake if there is one. They may be half-closed, and they begin with `plain`.
+ * Intercepts new connections before `node:http` gets them, after the TLS handshake if there is one. Allows them to be half-closed, and
+ * starts them on the fast path if it is enabled.
  */
-function receiveConnections(server: Server, plain: PlainConnections | undefined): void {
+function receiveConnections(server: Server, fastPath: FastPathConnections | undefined): void {
   const event = httpEvent(server)
-  // Behind https, others have a look at each connection before the library does.
+  // On an https server, other listeners inspect each connection first, so the listener of `node:http` is the last one.
   const serve = server.listeners(event).at(event === 'connection' ? 0 : -1) as ((socket: Duplex) => void) | undefined
   assert(serve !== undefined, 'an HTTP server serves connections')
   server.off(event, serve)
-  const serveOrdinary = (socket: Duplex): void => {
+  const serveWithNodeHttp = (socket: Duplex): void => {
     serve.call(server, socket)
     resumeAfterOffers(socket)
-    if (allowsHalfClose(server)) answerBeforeEnd(socket)
+    if (allowsHalfClose(server)) respondBeforeEnd(socket)
   }
-  const successor: Successor = {
-    serve: serveOrdinary,
+  const fallback: FallbackServer = {
+    serve: serveWithNodeHttp,
     takeOver: (socket, packet) => {
-      // Nothing can be put back into a stream that has ended.
+      // `unshift` does not work on a stream that has ended.
       if (socket.readableEnded) {
-        readAgain(server, socket, packet)
+        reparseConnection(server, socket, packet)
         return
       }
       socket.unshift(packet)
-      serveOrdinary(socket)
+      serveWithNodeHttp(socket)
       socket.resume()
     },
-    tooSlow: (socket) => {
+    timeOut: (socket) => {
       server.emit(
         'clientError',
         Object.assign(new Error('no request came'), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }),
@@ -276,9 +279,9 @@ function receiveConnections(server: Server, plain: PlainConnections | undefined)
   }
   server.on(event, (socket: Duplex) => {
     if (socket.destroyed) return
-    // An https server does not allow it, which is right until the handshake is done.
+    // An https server disallows half-open sockets, which is right until the handshake is done.
     socket.allowHalfOpen = true
-    if (plain !== undefined && socket instanceof Socket) plain.take(socket, successor)
-    else serveOrdinary(socket)
+    if (fastPath !== undefined && socket instanceof Socket) fastPath.add(socket, fallback)
+    else serveWithNodeHttp(socket)
   })
 }

@@ -1,11 +1,9 @@
 /**
- * What node:http cannot read, or would answer in its own way: read again as etcd's HTTP library does.
+ * Handles requests that node:http rejects or treats differently from etcd's HTTP library: bytes above 0x7f in the target, unknown methods,
+ * CONNECT, `Expect`, and input that is not HTTP.
  *
- * Owns: bytes above 0x7f in a target, methods that nobody has heard of, CONNECT, `Expect`, and what is said to those whose
- * bytes are no HTTP. None of it costs anything where requests are plain: the parser has failed already.
- *
- * A request that only the parser refuses is written out again in a way that it accepts, and the connection goes on as a new
- * one that begins with those bytes.
+ * A request that only Node's parser rejects is rewritten into a form that it accepts, and the connection continues as a new one that starts
+ * with those bytes. Ordinary requests never reach this code.
  */
 
 import { type IncomingMessage, METHODS, type Server, type ServerResponse } from 'node:http'
@@ -13,15 +11,15 @@ import { Server as SecureServer } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { httpDate } from '../response/date.ts'
 import { allowsHalfClose } from './half-close.ts'
-import { answerOf, endAfterAnswers, endAfterLast } from './pipelining.ts'
+import { currentResponse, endAfterLastRequest, endAfterResponses } from './pipelining.ts'
 import { RelayedConnection } from './relayed-connection.ts'
 
 const REQUEST_LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]{1,64}) ([^\x00-\x20\x7f]+) HTTP\/1\.[01]\r\n/
-/** Methods that the parser knows. Any other is as good as one that nothing here serves. */
-const KNOWN = new Set(METHODS)
-const UNSERVED = 'PATCH'
-/** Codes of the parser for what it finds wrong in a request line. */
-const LINE_FAULTS = ['HPE_INVALID_URL', 'HPE_INVALID_METHOD']
+/** The methods that the parser accepts. Any other method is replaced with one that no route serves. */
+const KNOWN_METHODS = new Set(METHODS)
+const UNSERVED_METHOD = 'PATCH'
+/** The parser's error codes for an invalid request line. */
+const REQUEST_LINE_ERRORS = ['HPE_INVALID_URL', 'HPE_INVALID_METHOD']
 
 interface ParseError extends Error {
   readonly code?: string
@@ -29,31 +27,31 @@ interface ParseError extends Error {
   readonly rawPacket?: Buffer
 }
 
-/** Attends to what `server` cannot read. */
+/** Installs the handlers for input that `server` cannot parse. */
 export function handleParseErrors(server: Server): void {
   server.on('clientError', (error: ParseError, socket: Duplex) => {
-    // The parser that failed goes on to count the time, and to complain.
-    if (taken.has(socket)) return
-    const again = rewritten(error, socket)
-    if (again === undefined) refuseConnection(server, error, socket)
-    else readAgain(server, socket, again)
+    // The failed parser keeps running its timeouts and reporting errors.
+    if (handedOver.has(socket)) return
+    const retry = rewriteRequest(error, socket)
+    if (retry === undefined) refuseConnection(server, error, socket)
+    else reparseConnection(server, socket, retry)
   })
   server.on('connect', (request: IncomingMessage, socket: Duplex, rest: Buffer) => {
-    // node:http has taken its own listener off, and an error that nobody hears ends the process.
+    // node:http has removed its own error listener, and an unhandled error would crash the process.
     socket.on('error', ignore)
-    if (answerOf(socket) !== undefined) {
-      // What follows is thrown away, but the end of the client must be seen.
+    if (currentResponse(socket) !== undefined) {
+      // Further input is discarded, but the client's end of stream must still be noticed.
       if (!allowsHalfClose(server)) socket.on('end', () => socket.end())
       socket.resume()
-      endAfterAnswers(socket)
+      endAfterResponses(socket)
       return
     }
     const target = request.url?.startsWith('/') === true ? request.url : '/'
-    const lines = [`${UNSERVED} ${target} HTTP/${request.httpVersion}`]
+    const lines = [`${UNSERVED_METHOD} ${target} HTTP/${request.httpVersion}`]
     for (let at = 0; at < request.rawHeaders.length; at += 2) {
       lines.push(`${request.rawHeaders[at]}: ${request.rawHeaders[at + 1]}`)
     }
-    readAgain(server, socket, Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), rest]))
+    reparseConnection(server, socket, Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), rest]))
   })
   server.on('checkExpectation', (_: IncomingMessage, response: ServerResponse) => {
     response.sendDate = false
@@ -63,72 +61,76 @@ export function handleParseErrors(server: Server): void {
   })
 }
 
-/** The event by which a server takes a connection that speaks HTTP: behind https that is one whose handshake is done, or needs none. */
+/**
+ * Returns the event on which a server receives connections that are ready for HTTP. For https, that is after the handshake, if one is
+ * needed.
+ */
 export function httpEvent(server: Server): 'connection' | 'secureConnection' {
   return server instanceof SecureServer ? 'secureConnection' : 'connection'
 }
 
-/** Sockets whose bytes somebody else reads now. */
-const taken = new WeakSet<Duplex>()
+/** The sockets that have been handed to a new parser. */
+const handedOver = new WeakSet<Duplex>()
 
-/** The bytes as the parser accepts them, or undefined: nothing is to be done for them. */
-function rewritten({ code, rawPacket }: ParseError, socket: Duplex): Buffer | undefined {
-  if (code === undefined || !LINE_FAULTS.includes(code) || rawPacket === undefined) return undefined
-  // Answers to earlier requests belong to the parser that failed. Those who send on without waiting get no second reading.
-  if (answerOf(socket) !== undefined) return undefined
+/** Returns the packet rewritten so that the parser accepts it, or undefined if that is not possible. */
+function rewriteRequest({ code, rawPacket }: ParseError, socket: Duplex): Buffer | undefined {
+  if (code === undefined || !REQUEST_LINE_ERRORS.includes(code) || rawPacket === undefined) return undefined
+  // Responses to earlier requests belong to the failed parser, so a pipelined request is not rewritten.
+  if (currentResponse(socket) !== undefined) return undefined
   const end = rawPacket.indexOf('\n')
   const [line, method = '', target = ''] = REQUEST_LINE.exec(rawPacket.toString('latin1', 0, end + 1)) ?? []
   if (line === undefined) return undefined
-  const isKnown = KNOWN.has(method) && method !== 'CONNECT'
-  // The rest of a line that began in an earlier packet may look like a line of its own.
+  const isKnown = KNOWN_METHODS.has(method) && method !== 'CONNECT'
+  // The tail of a line that began in an earlier packet may look like a complete request line.
   if (!isKnown && code === 'HPE_INVALID_URL') return undefined
   const version = line.slice(line.lastIndexOf(' '))
   const escaped = target.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)
-  const again = `${isKnown ? method : UNSERVED} ${escaped}${version}`
-  // What would fail as before must not come back.
+  const again = `${isKnown ? method : UNSERVED_METHOD} ${escaped}${version}`
+  // An unchanged line would fail again, in an endless loop.
   if (again === line) return undefined
   const head = Buffer.from(again, 'latin1')
   return Buffer.concat([head, rawPacket.subarray(end + 1)])
 }
 
-/** Lets `server` read the connection anew, beginning with `first`. */
-export function readAgain(server: Server, socket: Duplex, first: Buffer): void {
-  taken.add(socket)
+/** Hands the connection to `server` as a new one, whose input starts with `first`. */
+export function reparseConnection(server: Server, socket: Duplex, first: Buffer): void {
+  handedOver.add(socket)
   const base = socket instanceof RelayedConnection ? socket.release() : socket
-  const again = new RelayedConnection(base)
-  again.push(first)
-  if (base.readableEnded) again.receive(null)
-  base.removeAllListeners('data').on('data', (chunk: Buffer) => again.receive(chunk))
-  base.removeAllListeners('end').on('end', () => again.receive(null))
-  const close = (): void => void again.destroy()
+  const relayed = new RelayedConnection(base)
+  relayed.push(first)
+  if (base.readableEnded) relayed.receive(null)
+  base.removeAllListeners('data').on('data', (chunk: Buffer) => relayed.receive(chunk))
+  base.removeAllListeners('end').on('end', () => relayed.receive(null))
+  const close = (): void => void relayed.destroy()
   base.on('close', close).off('error', ignore).on('error', ignore)
-  again.on('close', () => base.off('close', close))
-  server.emit(httpEvent(server), again)
+  relayed.on('close', () => base.off('close', close))
+  server.emit(httpEvent(server), relayed)
 }
 
 function ignore(): void {}
 
-/** Answers behind which there came what is no request: more of it says nothing new. */
+/** Finished responses that were followed by invalid input. Further errors on them need no action. */
 const refused = new WeakSet<ServerResponse>()
 
-/** Answers bytes that are no request of HTTP/1.1, or that come too slowly, and closes. */
+/** Responds to input that is not valid HTTP/1.1 or arrives too slowly, and closes the connection. */
 function refuseConnection(server: Server, error: ParseError, socket: Duplex): void {
-  const answer = answerOf(socket)
-  if (answer?.writableEnded === true) {
-    // The request was refused by its head already, and what came of its body is of no interest.
-    if (!refused.has(answer)) answer.once('close', () => socket.destroy())
-    refused.add(answer)
+  const response = currentResponse(socket)
+  if (response?.writableEnded === true) {
+    // The request has already been rejected by its headers, so an error in its body does not matter.
+    if (!refused.has(response)) response.once('close', () => socket.destroy())
+    refused.add(response)
     return
   }
-  if (answer?.headersSent === true && !answer.req.complete) {
-    // Its answer has begun and goes on, as that to a watch whose body never ends: another one in the middle of it would be nonsense.
+  if (response?.headersSent === true && !response.req.complete) {
+    // The response is in progress, as for a watch whose request body never ends. A second response would corrupt it.
     socket.destroy()
     return
   }
-  if (answer?.req.complete === true) {
-    // An earlier request is being served; its answer must not be taken for that to these bytes, nor the other way round.
-    endAfterLast(socket)
-    // The client has left in the middle of a request. node:http closes only after complete ones, and a watch would stay for ever.
+  if (response?.req.complete === true) {
+    // An earlier request is being served. Send no error response, since the client could confuse the two.
+    endAfterLastRequest(socket)
+    // The client disconnected in the middle of a request. node:http closes only after complete requests, so a watch would stay open
+    // forever.
     if (socket.readableEnded && !allowsHalfClose(server)) socket.end()
     return
   }

@@ -1,60 +1,59 @@
 /**
- * Requests of one connection, carried out one after the other.
+ * Runs the pipelined requests of a connection one after another.
  *
- * Owns: what a client sent without waiting for the answers before. Each such request waits until all before it have their whole
- * answers, so a read sees the write that was sent before it, and a long poll holds what is behind it. Leaves to others: the order
- * of the answers themselves (`node:http`).
+ * Each request waits until all earlier responses are complete. So a read sees the write that was sent before it, and a long poll blocks the
+ * requests behind it. `node:http` keeps the responses themselves in order.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 
-type Listener = (request: IncomingMessage, response: ServerResponse) => void
+type RequestHandler = (request: IncomingMessage, response: ServerResponse) => void
 
-interface Waiting {
+interface QueuedRequest {
   readonly request: IncomingMessage
   readonly response: ServerResponse
 }
 
-/** Requests that wait, by connection. Missing where none does. */
-const lines = new WeakMap<Duplex, Waiting[]>()
+/** The queued requests of each connection that has any. */
+const queues = new WeakMap<Duplex, QueuedRequest[]>()
 
 /**
- * Has `listener` called for a request when those before it on its connection are answered.
+ * Wraps `listener` so that it gets a request only after the earlier requests on the same connection have been responded to.
  *
- * @param pipelinedMax requests that may wait on a connection. With more, nothing further is read from it for the time being.
+ * @param pipelinedMax The most requests queued on a connection. At the limit, reading from the connection pauses.
  */
-export function inOrder(listener: Listener, pipelinedMax: number): Listener {
-  const advance = (socket: Duplex, line: Waiting[]): void => {
-    const [first] = line
+export function serializeRequests(listener: RequestHandler, pipelinedMax: number): RequestHandler {
+  const advance = (socket: Duplex, queue: QueuedRequest[]): void => {
+    const [first] = queue
     if (first === undefined || socket.destroyed) {
-      lines.delete(socket)
+      queues.delete(socket)
       return
     }
-    answerOf(socket)?.on('close', () => advance(socket, line))
-    // Another answer may stand before it, of a request that no listener was asked about.
+    currentResponse(socket)?.on('close', () => advance(socket, queue))
+    // Another response may be ahead of this one, for a request that never reached the listener.
     if (first.response.socket === null) return
-    line.shift()
-    if (line.length < pipelinedMax) socket.resume()
+    queue.shift()
+    if (queue.length < pipelinedMax) socket.resume()
     listener(first.request, first.response)
   }
   return (request, response) => {
-    // node:http gives the socket to one response at a time: to others when those before are written.
+    // node:http assigns the socket to one response at a time, once the earlier ones are written.
     if (response.socket !== null) {
       listener(request, response)
       return
     }
     const { socket } = request
-    const line = lines.get(socket)
-    if (line === undefined) {
-      const begun = [{ request, response }]
-      lines.set(socket, begun)
-      answerOf(socket)?.on('close', () => advance(socket, begun))
+    const queue = queues.get(socket)
+    if (queue === undefined) {
+      const newQueue = [{ request, response }]
+      queues.set(socket, newQueue)
+      currentResponse(socket)?.on('close', () => advance(socket, newQueue))
       return
     }
-    line.push({ request, response })
-    // Later: the parser, which is at work on what was read, has the socket go on at the end of each request.
-    if (line.length === pipelinedMax) setImmediate(pauseWhile, socket, () => line.length >= pipelinedMax)
+    queue.push({ request, response })
+    // Pause later: the parser is still processing this chunk, and resumes the socket at the end of each request.
+    if (queue.length === pipelinedMax) setImmediate(pauseWhile, socket, () => queue.length >= pipelinedMax)
   }
 }
 
@@ -62,25 +61,25 @@ function pauseWhile(socket: Duplex, isFull: () => boolean): void {
   if (isFull()) socket.pause()
 }
 
-/** The answer that is being written on a connection. node:http tells nobody else. */
-export function answerOf(socket: Duplex): ServerResponse | undefined {
+/** Returns the response that is being written on a connection. node:http has no public API for it. */
+export function currentResponse(socket: Duplex): ServerResponse | undefined {
   return (socket as { readonly _httpMessage?: ServerResponse | null })._httpMessage ?? undefined
 }
 
-/** Ends a connection once it was given the answers that it is owed. */
-export function endAfterAnswers(socket: Duplex): void {
-  const answer = answerOf(socket)
-  if (answer === undefined) (socket as Socket).destroySoon()
-  else answer.once('close', () => endAfterAnswers(socket))
+/** Ends a connection once all pending responses have been sent. */
+export function endAfterResponses(socket: Duplex): void {
+  const response = currentResponse(socket)
+  if (response === undefined) (socket as Socket).destroySoon()
+  else response.once('close', () => endAfterResponses(socket))
 }
 
-/** Has a connection, of which nothing more can be read, end with the answer to its last whole request. */
-export function endAfterLast(socket: Duplex): void {
-  const line = lines.get(socket) ?? []
-  if (line.at(-1)?.request.complete === false) line.pop()
-  const last = line.at(-1)?.response ?? answerOf(socket)
+/** For a connection that can no longer be read: ends it after the response to its last complete request. */
+export function endAfterLastRequest(socket: Duplex): void {
+  const queue = queues.get(socket) ?? []
+  if (queue.at(-1)?.request.complete === false) queue.pop()
+  const last = queue.at(-1)?.response ?? currentResponse(socket)
   if (last?.shouldKeepAlive !== true) return
   last.shouldKeepAlive = false
-  // node:http has decided to keep the connection when it wrote the head.
+  // node:http already decided to keep the connection alive when it wrote the headers.
   if (last.headersSent) last.once('close', () => (socket as Socket).destroySoon())
 }

@@ -1,16 +1,16 @@
 /**
- * A connection as `node:http` sees it when somebody else reads the socket.
+ * A stand-in socket for `node:http`, used when other code reads the real socket.
  *
- * Owns: passing bytes and ends both ways, and saying of the client what the socket would say. Leaves to others: which bytes it gets.
+ * It relays data and end-of-stream in both directions, and exposes the real socket's addresses and TLS state.
  */
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { PeerCertificate, TLSSocket } from 'node:tls'
 
-type Done = (error?: Error | null) => void
+type StreamCallback = (error?: Error | null) => void
 
 export class RelayedConnection extends Duplex {
-  /** While it is not, neither its wish for more bytes nor its end concerns the socket. */
+  /** While false, reading from this stream or destroying it does not affect the real socket. */
   protected isAttached = true
   protected readonly socket: Duplex
 
@@ -19,12 +19,12 @@ export class RelayedConnection extends Duplex {
     this.socket = socket
   }
 
-  /** @param chunk Null: the client sends no more. */
+  /** @param chunk Null signals the end of the client's input. */
   receive(chunk: Buffer | null): void {
     if (!this.push(chunk) && chunk !== null) this.socket.pause()
   }
 
-  /** Gives the socket to somebody else, and ends without closing it. */
+  /** Detaches the real socket and returns it. Destroys this stream without closing the socket. */
   release(): Duplex {
     this.isAttached = false
     this.destroy()
@@ -35,7 +35,6 @@ export class RelayedConnection extends Duplex {
     return (this.socket as Socket).remoteAddress
   }
 
-  /** On loopback a browser's `Host` is checked. */
   get localAddress(): string | undefined {
     return (this.socket as Socket).localAddress
   }
@@ -48,13 +47,13 @@ export class RelayedConnection extends Duplex {
     return (this.socket as TLSSocket).authorized === true
   }
 
-  /** Only if it is `encrypted`. */
+  /** Call it only if `encrypted` is true. */
   getPeerCertificate(): Partial<PeerCertificate> {
     // A socket that has just closed has none.
     return (this.socket as TLSSocket).getPeerCertificate() ?? {}
   }
 
-  /** As a socket does it: closes both sides once all is written. Without it a client could keep its side open for ever. */
+  /** Closes both directions once all data is written, as a socket does. Without it a client could keep its side open forever. */
   destroySoon(): void {
     if (this.writableFinished) {
       this.destroy()
@@ -68,24 +67,24 @@ export class RelayedConnection extends Duplex {
     if (this.isAttached) this.socket.resume()
   }
 
-  override _write(chunk: Buffer | string, encoding: BufferEncoding, done: Done): void {
+  override _write(chunk: Buffer | string, encoding: BufferEncoding, done: StreamCallback): void {
     this.socket.write(chunk, encoding, done)
   }
 
-  /** Head and body leave in one system call. */
-  override _writev(pieces: { chunk: Buffer | string; encoding: BufferEncoding }[], done: Done): void {
+  /** Sends the headers and the body in one system call. */
+  override _writev(writes: { chunk: Buffer | string; encoding: BufferEncoding }[], done: StreamCallback): void {
     const { socket } = this
-    const last = pieces.at(-1)
+    const last = writes.at(-1)
     socket.cork()
-    for (const piece of pieces) socket.write(piece.chunk, piece.encoding, piece === last ? done : undefined)
+    for (const write of writes) socket.write(write.chunk, write.encoding, write === last ? done : undefined)
     socket.uncork()
   }
 
-  override _final(done: Done): void {
+  override _final(done: StreamCallback): void {
     this.socket.end(() => done())
   }
 
-  override _destroy(error: Error | null, done: Done): void {
+  override _destroy(error: Error | null, done: StreamCallback): void {
     if (this.isAttached) this.socket.destroy()
     done(error)
   }

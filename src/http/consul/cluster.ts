@@ -1,28 +1,28 @@
 /**
- * The cluster in Consul's words: `/v1/agent/self`, `/v1/status/…` and `/v1/catalog/datacenters`.
+ * Consul's endpoints that describe the cluster: `/v1/agent/self`, `/v1/status/…` and `/v1/catalog/datacenters`.
  *
- * Owns: these four answers. Like `/v2/members`, they need no login.
+ * Like `/v2/members`, they need no authentication.
  */
 import type { MemberJson } from '../../api.ts'
 import type { MemberPort } from '../ports.ts'
 
-export interface ClusterFacts {
+export interface ConsulClusterInfo {
   readonly member: MemberPort
   readonly datacenter: string
-  /** muster's own. */
+  /** muster's own version. */
   readonly version: string
 }
 
-/** By path below `/v1`. */
-export const CLUSTER_ANSWERS: Readonly<Record<string, (facts: ClusterFacts) => unknown>> = {
-  '/agent/self': self,
+/** The function that builds each response body, by path below `/v1`. */
+export const CLUSTER_ENDPOINTS: Readonly<Record<string, (info: ConsulClusterInfo) => unknown>> = {
+  '/agent/self': agentSelf,
   '/catalog/datacenters': ({ datacenter }) => [datacenter],
   '/status/leader': ({ member }) => peerAddress(member.members().find(({ id }) => id === member.leader())),
   '/status/peers': ({ member }) => member.members().map(peerAddress),
 }
 
-/** Prometheus takes the datacenter from here. Go's client wants an object under every name. */
-function self({ member, datacenter, version }: ClusterFacts): object {
+/** Prometheus reads the datacenter from here. The Go client requires every top-level field to be an object. */
+function agentSelf({ member, datacenter, version }: ConsulClusterInfo): object {
   const own = member.members().find(({ id }) => id === member.memberId)
   const name = own?.name ?? ''
   const [, host = '', port = '0'] = /^\[?(.*?)\]?:(\d+)$/.exec(peerAddress(own)) ?? []
@@ -34,7 +34,7 @@ function self({ member, datacenter, version }: ClusterFacts): object {
   }
 }
 
-/** `host:port`; empty for nobody. */
+/** Returns `host:port`, or an empty string if there is no such member. */
 function peerAddress(member: MemberJson | undefined): string {
   return URL.parse(member?.peerURLs?.[0] ?? '')?.host ?? ''
 }

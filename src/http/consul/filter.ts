@@ -1,12 +1,12 @@
 /**
- * The part of Consul's filter expressions that selects by names, tags and metadata. Pure.
+ * Parses the subset of Consul's filter expressions that selects by names, tags and metadata.
  *
- * Anything else is an error: a filter that is ignored would send traffic to instances that it should keep out.
+ * Anything else is an error, because ignoring a filter would send traffic to instances that it should exclude.
  */
 
 import type { ServiceInstance } from '../../catalog/record.ts'
 import { HttpError } from '../routing/errors.ts'
-import { nodeName } from './shapes.ts'
+import { nodeName } from './instance-json.ts'
 
 const CHARS_MAX = 4096
 const DEPTH_MAX = 32
@@ -20,16 +20,19 @@ export interface InstanceFilter {
 }
 
 /** Selectors as `/v1/catalog` spells them. */
-const NAMES = new Map<string, (instance: ServiceInstance) => string>([
+const STRING_SELECTORS = new Map<string, (instance: ServiceInstance) => string>([
   ['ServiceName', ({ name }) => name],
   ['ServiceID', ({ id }) => id],
   ['Node', nodeName],
 ])
-const LABELS = new Map<string, (instance: ServiceInstance) => Labels>([
+const MAP_SELECTORS = new Map<string, (instance: ServiceInstance) => Labels>([
   ['ServiceMeta', ({ attrs }) => attrs],
   ['NodeMeta', () => ({})],
 ])
-/** As `/v1/health/service` spells them. Both hold everywhere, because a client may send one filter to both. */
+/**
+ * The selectors as `/v1/health/service` spells them. Both spellings work everywhere, because a client may send one filter to both
+ * endpoints.
+ */
 const ALIASES = new Map([
   ['Service.Service', 'ServiceName'],
   ['Service.ID', 'ServiceID'],
@@ -43,24 +46,27 @@ const STRING = /"(?:[^"\\]|\\.)*"|`[^`]*`/.source
 const TOKEN = new RegExp(`${STRING}|[\\w./-]+(?:\\[(?:${STRING})\\])?|[=!]=|\\S`, 'g')
 const SELECTOR = /^((?:Service\.|Node\.)?\w+)(?:\.([\w/-]+)|\[(.+)\])?$/s
 
-/** An instance has to match all of them. Undefined: none asks for anything. @throws HttpError */
+/**
+ * Combines the filters with AND. Returns undefined if all are empty.
+ * @throws HttpError
+ */
 export function parseFilters(texts: readonly string[]): InstanceFilter | undefined {
-  if (texts.join('').length > CHARS_MAX) throw wrong(`at most ${CHARS_MAX} characters are allowed`)
-  const all = texts.filter((text) => text !== '').map((text) => new Parser(text).whole())
+  if (texts.join('').length > CHARS_MAX) throw invalidFilterError(`at most ${CHARS_MAX} characters are allowed`)
+  const all = texts.filter((text) => text !== '').map((text) => new FilterParser(text).parse())
   if (all.length === 0) return undefined
   return { text: JSON.stringify(texts), matches: (instance) => all.every((matches) => matches(instance)) }
 }
 
-class Parser {
+class FilterParser {
   readonly #tokens: string[]
 
   constructor(text: string) {
     this.#tokens = text.match(TOKEN) ?? []
   }
 
-  whole(): Predicate {
+  parse(): Predicate {
     const predicate = this.#or(0)
-    if (this.#tokens.length > 0) throw expected('"and" or "or"', this.#tokens[0])
+    if (this.#tokens.length > 0) throw unexpectedTokenError('"and" or "or"', this.#tokens[0])
     return predicate
   }
 
@@ -77,11 +83,11 @@ class Parser {
   }
 
   #term(depth: number): Predicate {
-    if (depth > DEPTH_MAX) throw wrong(`at most ${DEPTH_MAX} levels of nesting are allowed`)
+    if (depth > DEPTH_MAX) throw invalidFilterError(`at most ${DEPTH_MAX} levels of nesting are allowed`)
     if (this.#skip('not')) return not(this.#term(depth + 1))
     if (!this.#skip('(')) return this.#comparison()
     const inner = this.#or(depth + 1)
-    if (!this.#skip(')')) throw expected('")"', this.#tokens[0])
+    if (!this.#skip(')')) throw unexpectedTokenError('")"', this.#tokens[0])
     return inner
   }
 
@@ -91,7 +97,7 @@ class Parser {
     if (this.#skip('!=')) return not(compare(left, 'equals', this.#tokens.shift()))
     const isNegated = this.#skip('not')
     const [operator, right] = this.#tokens.splice(0, 2)
-    if (operator !== 'in' && operator !== 'contains') throw expected('==, !=, in or contains', operator)
+    if (operator !== 'in' && operator !== 'contains') throw unexpectedTokenError('==, !=, in or contains', operator)
     const predicate = operator === 'in' ? compare(right, 'contains', left) : compare(left, 'contains', right)
     return isNegated ? not(predicate) : predicate
   }
@@ -108,13 +114,13 @@ function compare(selector: string | undefined, operator: 'equals' | 'contains', 
   const key = indexed === undefined ? dotted : literal(indexed)
   const value = literal(token)
   const fits = (text = ''): boolean => (operator === 'equals' ? text === value : text.includes(value))
-  const [name, labels] = [NAMES.get(field), LABELS.get(field)]
+  const [name, labels] = [STRING_SELECTORS.get(field), MAP_SELECTORS.get(field)]
   if (labels && key !== undefined)
     return (instance) => Object.hasOwn(labels(instance), key) && fits(labels(instance)[key])
   if (name && key === undefined) return (instance) => fits(name(instance))
   if (key !== undefined || (!labels && field !== 'ServiceTags'))
-    throw expected(`one of ${[...ALIASES.values()].join(', ')}`, selector)
-  if (operator === 'equals') throw wrong(`${spelled} has several values: use in or contains`)
+    throw unexpectedTokenError(`one of ${[...ALIASES.values()].join(', ')}`, selector)
+  if (operator === 'equals') throw invalidFilterError(`${spelled} has several values: use in or contains`)
   return labels ? (instance) => Object.hasOwn(labels(instance), value) : ({ tags }) => tags.includes(value)
 }
 
@@ -124,7 +130,7 @@ function literal(token = ''): string {
   try {
     return JSON.parse(token)
   } catch {
-    throw expected('a value', token)
+    throw unexpectedTokenError('a value', token)
   }
 }
 
@@ -132,10 +138,10 @@ function not(predicate: Predicate): Predicate {
   return (instance) => !predicate(instance)
 }
 
-function expected(what: string, found: string | undefined): HttpError {
-  return wrong(`expected ${what}, but found ${found ? JSON.stringify(found.slice(0, 40)) : 'the end'}`)
+function unexpectedTokenError(what: string, found: string | undefined): HttpError {
+  return invalidFilterError(`expected ${what}, but found ${found ? JSON.stringify(found.slice(0, 40)) : 'the end'}`)
 }
 
-function wrong(why: string): HttpError {
+function invalidFilterError(why: string): HttpError {
   return new HttpError(400, `muster cannot use this "filter": ${why}`)
 }

@@ -1,8 +1,8 @@
 /**
- * Reads of Consul's key-value API, as subjects of queries.
+ * Implements reads of Consul's key-value API as query subjects. A response holds entries, key names or a raw value.
  *
- * Owns: the three forms of an answer, its status and its bound. Leaves to others: which keys are meant (`key-range.ts`, `key-rights.ts`), their
- * index (`server/catalog/key-indexes.ts`), waiting and sending (`blocking-query.ts`).
+ * `key-range.ts` and `key-permissions.ts` select the keys, `server/catalog/key-indexes.ts` supplies their index, and `blocking-query.ts`
+ * waits and sends.
  */
 
 import type { Keyspace } from '../../store/tree/keyspace.ts'
@@ -13,54 +13,62 @@ import type { Caller } from '../access/caller.ts'
 import { TEXT_PAIRS } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
-import { type Answer, JSON_HEAD, type Subject, type View } from './blocking-query.ts'
-import { type KeyRange, nodeAt, subtreeOf, topsOf } from './key-range.ts'
-import { readableRanges, rightsIndex } from './key-rights.ts'
+import { JSON_HEAD, type QueryResult, type QuerySubject, type SubjectView } from './blocking-query.ts'
+import { permissionsIndex, readableRanges } from './key-permissions.ts'
+import { type KeyRange, nodeAt, subtreeOf, topLevelNodes } from './key-range.ts'
 import { jsonText } from './listings.ts'
 import type { ConsulSources } from './ports.ts'
-import type { ConsulQuery, Filter } from './query.ts'
-import type { Head } from './shared-bodies.ts'
+import type { ConsulQuery, FilterParam } from './query.ts'
+import type { ResponseHead } from './shared-bodies.ts'
 
-export const KV_FILTERS: readonly Filter[] = ['recurse', 'keys', 'separator', 'raw']
+export const KV_FILTERS: readonly FilterParam[] = ['recurse', 'keys', 'separator', 'raw']
 
-const MISSING_HEAD: Head = { status: 404, pairs: [] }
+const MISSING_HEAD: ResponseHead = { status: 404, pairs: [] }
 /** The console has the same origin, so a browser must never take a value for a page or a script. */
-const RAW_HEAD: Head = { status: 200, pairs: [...TEXT_PAIRS, 'Content-Security-Policy', 'sandbox'] }
-/** Three lists refer to a key while an answer is sorted. */
+const RAW_HEAD: ResponseHead = { status: 200, pairs: [...TEXT_PAIRS, 'Content-Security-Policy', 'sandbox'] }
+/** The memory per key during sorting, when three arrays refer to it. */
 const SORTED_KEY_BYTES = 24
 
-type Parts = ConsulSources & Pick<RouteContext, 'member' | 'guard' | 'limits'>
+type KvDependencies = ConsulSources & Pick<RouteContext, 'member' | 'guard' | 'limits'>
 
-interface Question extends KeyRange {
+interface KvRequest extends KeyRange {
   readonly form: 'entries' | 'names' | 'raw'
-  /** A name is cut after the first one that follows the prefix. Empty: none. */
+  /** Key names are truncated after the first separator that follows the prefix. Empty for no separator. */
   readonly separator: string
 }
 
-/** @param key What follows `/v1/kv/`, decoded. @throws HttpError */
-export function keysSubject(parts: Parts, key: string, params: URLSearchParams, query: ConsulQuery): Subject {
+/**
+ * @param key The decoded path after `/v1/kv/`.
+ * @throws HttpError
+ */
+export function keysSubject(
+  parts: KvDependencies,
+  key: string,
+  params: URLSearchParams,
+  query: ConsulQuery,
+): QuerySubject {
   const { member, guard, keyIndexes } = parts
-  const question = readQuestion(key, params)
-  const viewOf = (caller: Caller): View => {
-    const ranges = readableRanges(guard.records, caller, question)
-    // Clients take 0 for "do not wait".
+  const request = parseKvRequest(key, params)
+  const viewOf = (caller: Caller): SubjectView => {
+    const ranges = readableRanges(guard.records, caller, request)
+    // The index is at least 1, because clients treat 0 as "do not wait".
     const keysIndex = (): number => ranges.reduce((latest, range) => Math.max(latest, keyIndexes.indexOf(range)), 1)
     return {
       isDenied: ranges.length === 0,
-      index: () => Math.max(keysIndex(), rightsIndex(member.store, guard.records, caller)),
-      listen: (look) => keyIndexes.listen(ranges, look),
-      answer: () => ({
-        question: JSON.stringify([question, ranges, query.isPretty]),
+      index: () => Math.max(keysIndex(), permissionsIndex(member.store, guard.records, caller)),
+      listen: (onChange) => keyIndexes.listen(ranges, onChange),
+      result: () => ({
+        resource: JSON.stringify([request, ranges, query.isPretty]),
         version: `${keysIndex()}`,
-        ...contentOf(parts, question, ranges, query),
+        ...contentOf(parts, request, ranges, query),
       }),
     }
   }
   return { viewOf }
 }
 
-/** As in Consul, these parameters count whatever their value, and `keys` comes before `recurse`, and that before `raw`. */
-function readQuestion(key: string, params: URLSearchParams): Question {
+/** As in Consul, the values of these parameters are ignored. `keys` takes precedence over `recurse`, and `recurse` over `raw`. */
+function parseKvRequest(key: string, params: URLSearchParams): KvRequest {
   const path = `/${key}`
   if (params.has('keys')) return { path, isPrefix: true, form: 'names', separator: params.get('separator') ?? '' }
   if (params.has('recurse')) return { path, isPrefix: true, form: 'entries', separator: '' }
@@ -69,32 +77,37 @@ function readQuestion(key: string, params: URLSearchParams): Question {
 }
 
 function contentOf(
-  parts: Parts,
-  question: Question,
+  parts: KvDependencies,
+  request: KvRequest,
   ranges: readonly KeyRange[],
   query: ConsulQuery,
-): Pick<Answer, 'render' | 'headOf'> {
-  // A prefix looks empty instead: Spring asks for several that its service may not read, and does not start after an error.
-  if (ranges.length === 0 && !question.isPrefix) {
+): Pick<QueryResult, 'render' | 'headOf'> {
+  // A forbidden prefix appears empty instead: Spring requests several prefixes that its service may not read, and fails to start after an
+  // error.
+  if (ranges.length === 0 && !request.isPrefix) {
     throw new HttpError(403, 'Permission denied: give a token whose user may read this key')
   }
-  if (question.form === 'raw') {
-    const value = nodeAt(parts.member.store.tree, question.path)?.value
+  if (request.form === 'raw') {
+    const value = nodeAt(parts.member.store.tree, request.path)?.value
     return { render: () => [value ?? ''], headOf: () => (value === undefined ? MISSING_HEAD : RAW_HEAD) }
   }
   return {
     render: (reserve) => {
-      const nodes = takeKeys(parts, question, ranges)
+      const nodes = collectKeys(parts, request, ranges)
       reserve(nodes.length * SORTED_KEY_BYTES)
-      const isAlwaysThere = question.form === 'names' && question.path === ROOT
-      return nodes.length > 0 || isAlwaysThere ? array(nodes, question, query) : []
+      const alwaysExists = request.form === 'names' && request.path === ROOT
+      return nodes.length > 0 || alwaysExists ? renderArray(nodes, request, query) : []
     },
     headOf: (bodyBytes) => (bodyBytes === 0 ? MISSING_HEAD : JSON_HEAD),
   }
 }
 
-/** In one step, so that the answer never shows a part of a transaction. */
-function takeKeys({ member, limits }: Parts, { separator }: Question, ranges: readonly KeyRange[]): readonly Node[] {
+/** Collects the keys synchronously, so that a response never shows part of a transaction. */
+function collectKeys(
+  { member, limits }: KvDependencies,
+  { separator }: KvRequest,
+  ranges: readonly KeyRange[],
+): readonly Node[] {
   const nodes: Node[] = []
   for (const range of ranges) {
     for (const node of keysIn(member.store.tree, range, separator)) {
@@ -106,31 +119,31 @@ function takeKeys({ member, limits }: Parts, { separator }: Question, ranges: re
 }
 
 function* keysIn(tree: Keyspace, range: KeyRange, separator: string): Generator<Node, void, void> {
-  for (const top of topsOf(tree, range)) {
+  for (const top of topLevelNodes(tree, range)) {
     for (const node of subtreeOf(top, range)) {
       if (node.dir) continue
       yield node
-      // All keys of this directory are cut to the same name, so one stands for them.
+      // All keys in this directory are truncated to the same name, so one is enough.
       if (separator === '/') break
     }
   }
 }
 
-function* array(nodes: readonly Node[], question: Question, query: ConsulQuery): Generator<string, void, void> {
+function* renderArray(nodes: readonly Node[], request: KvRequest, query: ConsulQuery): Generator<string, void, void> {
   const listing = { nodes, below: undefined }
   for (const _ of sortListing(listing)) yield ''
   let last: string | undefined
   yield '['
   for (const node of listing.nodes) {
-    const name = nameOf(node, question)
-    const item = question.form === 'names' ? name : entryOf(name, node)
+    const name = nameOf(node, request)
+    const item = request.form === 'names' ? name : entryOf(name, node)
     yield name === last ? '' : (last === undefined ? '' : ',') + jsonText(item, query)
     last = name
   }
   yield ']\n'
 }
 
-function nameOf({ key }: Node, { path, separator }: Question): string {
+function nameOf({ key }: Node, { path, separator }: KvRequest): string {
   const at = separator === '' ? -1 : key.indexOf(separator, path.length)
   return key.slice(1, at === -1 ? undefined : at + separator.length)
 }

@@ -1,82 +1,97 @@
 /**
- * What the paths of the catalog list, as JSON in pieces.
+ * Selects the instances for each catalog and health endpoint, and renders them as chunks of JSON.
  *
- * Owns: which instances each path shows. Leaves to others: their fields (`shapes.ts`), waiting and sending (`blocking-query.ts`).
+ * `instance-json.ts` formats each instance, and `blocking-query.ts` waits and sends.
  */
 
 import { HttpError } from '../routing/errors.ts'
+import {
+  catalogEntry,
+  checkEntry,
+  consulStatus,
+  healthEntry,
+  type InstanceDetails,
+  nodeEntry,
+  nodeName,
+} from './instance-json.ts'
 import type { ListedInstance, ListedService } from './ports.ts'
-import type { ConsulQuery, Filter } from './query.ts'
+import type { ConsulQuery, FilterParam } from './query.ts'
 import { tagsOf } from './service-tags.ts'
-import { catalogEntry, checkEntry, consulStatus, healthEntry, nodeEntry, nodeName, type Shown } from './shapes.ts'
 
-/** What a listing is made of: the services that were asked for and may be read. */
-export interface Selection {
+/** The input of a listing, including the requested services that the caller may read. */
+export interface ListingInput {
   readonly services: Iterable<ListedService>
   readonly query: ConsulQuery
   readonly datacenter: string
   onTagsLeftOut(): void
 }
 
-export interface Listing {
-  /** The service that it is about; undefined: all of them. */
+export interface CatalogListing {
+  /** The service to list, or undefined for all services. */
   readonly name: string | undefined
-  readonly filters: readonly Filter[]
-  /** Empty pieces only give way to other work. */
-  render(selection: Selection): Iterable<string>
+  readonly filters: readonly FilterParam[]
+  /** Yields empty chunks to let other work run. */
+  render(input: ListingInput): Iterable<string>
 }
 
 const STATES = ['any', 'passing', 'warning', 'critical']
 
-/** By path below `/v1`. A star at its end stands for `rest`. Each may throw an HttpError. */
-export const LISTINGS: Readonly<Record<string, (rest: string) => Listing>> = {
+/** The listings by path below `/v1`. `rest` is the text that a trailing star matches. Each may throw an HttpError. */
+export const LISTINGS: Readonly<Record<string, (rest: string) => CatalogListing>> = {
   '/catalog/services': () => ({ name: undefined, filters: ['filter'], render: serviceTags }),
   '/catalog/nodes': () => ({ name: undefined, filters: ['filter'], render: nodes }),
-  '/catalog/service/*': (name) => ofService(name, ['tag'], catalogEntry),
-  '/health/service/*': (name) => ofService(name, ['tag', 'passing'], healthEntry),
-  '/health/checks/*': (name) => ofService(name, [], checkEntry),
+  '/catalog/service/*': (name) => serviceListing(name, ['tag'], catalogEntry),
+  '/health/service/*': (name) => serviceListing(name, ['tag', 'passing'], healthEntry),
+  '/health/checks/*': (name) => serviceListing(name, [], checkEntry),
   '/health/state/*': (state) => {
     if (!STATES.includes(state)) throw new HttpError(400, `the state must be one of ${STATES.join(', ')}`)
-    const isMeant = (listed: ListedInstance): boolean => state === 'any' || consulStatus(listed) === state
-    return { name: undefined, filters: ['filter'], render: (selection) => array(selection, isMeant, checkEntry) }
+    const isSelected = (listed: ListedInstance): boolean => state === 'any' || consulStatus(listed) === state
+    return { name: undefined, filters: ['filter'], render: (input) => renderArray(input, isSelected, checkEntry) }
   },
 }
 
-function ofService(name: string, filters: readonly Filter[], entry: (shown: Shown) => object): Listing {
+function serviceListing(
+  name: string,
+  filters: readonly FilterParam[],
+  entry: (details: InstanceDetails) => object,
+): CatalogListing {
   if (name === '') throw new HttpError(400, 'the name of the service is missing at the end of the path')
-  const render = (selection: Selection): Iterable<string> => {
-    const { tags, isPassingOnly } = selection.query
-    const hasTags = ({ instance }: Shown): boolean =>
+  const render = (input: ListingInput): Iterable<string> => {
+    const { tags, isPassingOnly } = input.query
+    const hasTags = ({ instance }: InstanceDetails): boolean =>
       tags.every((wanted) => instance.tags.some((tag) => tag.toLowerCase() === wanted))
-    const isMeant = ({ status }: ListedInstance): boolean => !isPassingOnly || status === 'passing'
-    return array(selection, isMeant, (shown) => (hasTags(shown) ? entry(shown) : undefined))
+    const isSelected = ({ status }: ListedInstance): boolean => !isPassingOnly || status === 'passing'
+    return renderArray(input, isSelected, (details) => (hasTags(details) ? entry(details) : undefined))
   }
   return { name, filters: [...filters, 'filter'], render }
 }
 
-function nodes(selection: Selection): Iterable<string> {
+function nodes(input: ListingInput): Iterable<string> {
   const seen = new Set<string>()
-  const entry = (shown: Shown): object | undefined => {
-    const name = nodeName(shown.instance)
+  const entry = (details: InstanceDetails): object | undefined => {
+    const name = nodeName(details.instance)
     if (seen.has(name)) return undefined
     seen.add(name)
-    return nodeEntry(shown)
+    return nodeEntry(details)
   }
-  return array(selection, () => true, entry)
+  return renderArray(input, () => true, entry)
 }
 
-/** @param isMeant Decides before the record is parsed. @param entry Undefined: the instance is left out after all. */
-function* array(
-  { services, query, datacenter }: Selection,
-  isMeant: (listed: ListedInstance) => boolean,
-  entry: (shown: Shown) => object | undefined,
+/**
+ * @param isSelected Filters an instance before its record is parsed.
+ * @param entry Builds the JSON for an instance, or returns undefined to omit it.
+ */
+function* renderArray(
+  { services, query, datacenter }: ListingInput,
+  isSelected: (listed: ListedInstance) => boolean,
+  entry: (details: InstanceDetails) => object | undefined,
 ): Generator<string, void, void> {
   let comma = ''
   yield '['
   for (const service of services) {
     for (const listed of service.instances) {
-      const instance = isMeant(listed) ? listed.read() : undefined
-      // Traefik gives up a whole service for one address with a zone, as `fe80::1%eth0`.
+      const instance = isSelected(listed) ? listed.read() : undefined
+      // Traefik drops the whole service if one address has an IPv6 zone id, such as `fe80::1%eth0`.
       const item =
         instance && !instance.host.includes('%') && (query.filter?.matches(instance) ?? true)
           ? entry({ listed, instance, datacenter })
@@ -88,8 +103,8 @@ function* array(
   yield ']\n'
 }
 
-/** As in Consul, a service ends with its last instance. */
-function* serviceTags({ services, query, onTagsLeftOut }: Selection): Generator<string, void, void> {
+/** As in Consul, a service without instances is not listed. */
+function* serviceTags({ services, query, onTagsLeftOut }: ListingInput): Generator<string, void, void> {
   let comma = ''
   yield '{'
   for (const service of services) {

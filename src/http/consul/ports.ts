@@ -1,54 +1,60 @@
-/** What the routes of this folder need to know of services and keys. `server/catalog/` fills it. Types only. */
+/** The interfaces through which the Consul routes read services and keys. `server/catalog/` implements them. */
 import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
 import type { KeyRange } from './key-range.ts'
 
-/** One instance. It never changes: a change makes a new one. */
+/** One service instance. It is immutable: a change creates a new object. */
 export interface ListedInstance {
   readonly status: InstanceStatus
   readonly createdIndex: number
-  /** Store index of the write that made it what it is, or a later one. */
+  /** The store index of the last write that changed the instance, or a later index. */
   readonly modifiedIndex: number
-  /** Parses its record anew each time. */
+  /** Parses the instance's record on every call. */
   read(): ServiceInstance
 }
 
 export interface ListedService {
   readonly name: string
   readonly size: number
-  /** In the order of their ids. */
+  /** Sorted by id. */
   readonly instances: readonly ListedInstance[]
   readonly counts: Readonly<Record<InstanceStatus, number>>
-  /** Of all its instances, each once. Undefined: there was no room to keep them, so they have to be read from the instances. */
+  /** The distinct tags of all instances. Undefined if there was no memory to cache them, so that they must be read from the instances. */
   readonly tags: Iterable<string> | undefined
 }
 
-/** @param names The services that have changed. Undefined: any may have, or the rights to read them. */
+/** @param names The services that have changed. Undefined if any service or any read permission may have changed. */
 export type CatalogListener = (names: ReadonlySet<string> | undefined) => void
 
 export interface CatalogPort {
-  /** Clean path of the directory of all services. */
+  /** The normalized path of the directory that contains all services. */
   readonly directory: string
-  /** Resolves when the catalog shows all that this member has applied. Call it before anything is read. */
-  current(): Promise<void>
+  /** Resolves once the catalog reflects everything that this member has applied. Call it before reading. */
+  sync(): Promise<void>
   /** A store index since which no service has changed. */
   readonly index: number
-  /** The same for one service, which need not exist. */
+  /** Returns a store index since which this service has not changed. The service need not exist. */
   indexOf(name: string): number
-  /** Moves with every change that the listeners hear of. */
+  /** Changes whenever the listeners are notified. */
   readonly version: number
   service(name: string): ListedService | undefined
-  /** Those without an instance too. */
+  /** Includes services that have no instances. */
   services(): Iterable<ListedService>
-  /** Warns the operator that an answer has left tags out, or did not fit at all. */
+  /** Warns the operator that a response omitted tags, or did not fit into memory at all. */
   onIncomplete(view: 'tags' | 'consul'): void
-  /** @returns what ends the listening. */
+  /** @returns A function that unsubscribes. */
   listen(listener: CatalogListener): () => void
 }
 
 export interface KeyIndexesPort {
-  /** A store index since which no key of the range has come, gone or got another value. It covers all that this member has applied. */
+  /**
+   * Returns a store index since which no key in the range has been created, deleted or given another value. It reflects everything that
+   * this member has applied.
+   */
   indexOf(range: KeyRange): number
-  /** @param listener Called soon after one of the ranges, or anybody's rights, may have changed. @returns what ends the listening. */
+  /**
+   * @param listener Called soon after one of the ranges, or any permissions, may have changed.
+   * @returns A function that unsubscribes.
+   */
   listen(ranges: readonly KeyRange[], listener: () => void): () => void
 }
 

@@ -1,7 +1,7 @@
 /**
- * The parameters of a request to Consul's API. Pure.
+ * Parses the query parameters of a request to Consul's API.
  *
- * Owns: which are known, and refusing every other one: a filter that is ignored would send traffic to instances that it should keep out.
+ * Unknown parameters are rejected, because ignoring a filter would send traffic to instances that it should exclude.
  */
 
 import { parseDurationMs } from '../../platform/duration.ts'
@@ -9,31 +9,34 @@ import { HttpError } from '../routing/errors.ts'
 import type { InstanceFilter } from './filter.ts'
 import { parseFilters } from './filter.ts'
 
-export type Filter = 'tag' | 'passing' | 'filter' | 'recurse' | 'keys' | 'separator' | 'raw'
+export type FilterParam = 'tag' | 'passing' | 'filter' | 'recurse' | 'keys' | 'separator' | 'raw'
 
 export interface ConsulQuery {
-  /** In lower case. An instance needs all of them. */
+  /** In lower case. An instance must have all of these tags. */
   readonly tags: readonly string[]
   readonly isPassingOnly: boolean
   readonly filter: InstanceFilter | undefined
-  /** The answer waits for a change after this index; 0: it does not wait. */
+  /** The query blocks until there is a change after this index. 0 means that it does not block. */
   readonly index: number
   readonly waitMs: number
   readonly consistency: 'default' | 'stale' | 'consistent'
-  /** An answer that may be older is refused. */
+  /** From `max_stale`: the query fails if the data may be older than this. */
   readonly ageMsMax: number
   readonly isPretty: boolean
 }
 
-/** As in Consul. Milliseconds. */
+/** The default and the maximum of `wait`, as in Consul. */
 const WAIT_MS = { fallback: 5 * 60_000, max: 10 * 60_000 } as const
-const SAID_CHARS_MAX = 40
+const QUOTED_CHARS_MAX = 40
 
-/** `cached` allows an old answer, and does not ask for one. `near` only sorts, and here all instances are equally near. */
-const EVERYWHERE = ['index', 'wait', 'stale', 'max_stale', 'consistent', 'cached', 'pretty', 'dc', 'near', 'token']
+/**
+ * The parameters that every endpoint accepts. Two can safely be ignored: `cached` permits a stale response but does not require one, and
+ * `near` only sorts by distance, which is equal for all instances here.
+ */
+const COMMON_PARAMS = ['index', 'wait', 'stale', 'max_stale', 'consistent', 'cached', 'pretty', 'dc', 'near', 'token']
 
-/** What to do instead. Clients send some of these empty, which asks for nothing. */
-const INSTEAD: Readonly<Record<string, string>> = {
+/** Hints for the error message. Clients send some of these parameters with an empty value, which is accepted. */
+const UNSUPPORTED_PARAM_HINTS: Readonly<Record<string, string>> = {
   filter: 'it selects instances at /v1/catalog and /v1/health',
   'node-meta': 'nodes have no metadata here; select instances with tag',
   ns: 'muster has no namespaces',
@@ -43,63 +46,74 @@ const INSTEAD: Readonly<Record<string, string>> = {
   passing: 'it selects instances at /v1/health/service/NAME',
 }
 
-/** @param filters Those that this path has. @throws HttpError */
-export function readQuery(params: URLSearchParams, filters: readonly Filter[], datacenter: string): ConsulQuery {
+/**
+ * @param filters The filter parameters that this endpoint supports.
+ * @throws HttpError
+ */
+export function parseConsulQuery(
+  params: URLSearchParams,
+  filters: readonly FilterParam[],
+  datacenter: string,
+): ConsulQuery {
   for (const [name, value] of params) {
-    if (!EVERYWHERE.includes(name) && !filters.includes(name as Filter)) refuseUnlessIdle(name, value)
+    if (!COMMON_PARAMS.includes(name) && !filters.includes(name as FilterParam)) rejectUnlessNoOp(name, value)
   }
   const dc = params.get('dc') || datacenter
   if (dc.toLowerCase() !== datacenter.toLowerCase()) {
-    throw bad(`there is no datacenter ${said(dc)}: this one is "${datacenter}". --dns-datacenter gives it another name`)
+    throw badRequestError(
+      `there is no datacenter ${quote(dc)}: this one is "${datacenter}". --dns-datacenter gives it another name`,
+    )
   }
   const index = params.get('index') || '0'
-  if (!/^\d+$/.test(index)) throw bad(`index is ${said(index)}: expected the X-Consul-Index of an earlier answer`)
+  if (!/^\d+$/.test(index))
+    throw badRequestError(`index is ${quote(index)}: expected the X-Consul-Index of an earlier answer`)
   return {
     tags: params.getAll('tag').flatMap((tag) => (tag === '' ? [] : [tag.toLowerCase()])),
-    isPassingOnly: isOn(params, 'passing'),
+    isPassingOnly: booleanParam(params, 'passing'),
     filter: parseFilters(params.getAll('filter')),
     index: Number(index),
-    waitMs: Math.min(WAIT_MS.max, spanMs(params, 'wait') || WAIT_MS.fallback),
+    waitMs: Math.min(WAIT_MS.max, durationParamMs(params, 'wait') || WAIT_MS.fallback),
     consistency: consistencyOf(params),
-    ageMsMax: spanMs(params, 'max_stale') || Number.POSITIVE_INFINITY,
+    ageMsMax: durationParamMs(params, 'max_stale') || Number.POSITIVE_INFINITY,
     isPretty: params.has('pretty'),
   }
 }
 
-function refuseUnlessIdle(name: string, value: string): void {
-  const instead = Object.hasOwn(INSTEAD, name) ? INSTEAD[name] : undefined
-  if (instead !== undefined && value === '' && name !== 'passing') return
+function rejectUnlessNoOp(name: string, value: string): void {
+  const hint = Object.hasOwn(UNSUPPORTED_PARAM_HINTS, name) ? UNSUPPORTED_PARAM_HINTS[name] : undefined
+  if (hint !== undefined && value === '' && name !== 'passing') return
   if ((name === 'ns' || name === 'partition') && value === 'default') return
-  throw bad(`muster does not support the parameter ${said(name)} here: ${instead ?? 'leave it out'}`)
+  throw badRequestError(`muster does not support the parameter ${quote(name)} here: ${hint ?? 'leave it out'}`)
 }
 
 function consistencyOf(params: URLSearchParams): ConsulQuery['consistency'] {
-  const isStale = isOn(params, 'stale')
-  const isConsistent = isOn(params, 'consistent')
-  if (isStale && isConsistent) throw bad('stale and consistent contradict each other: give one of them')
+  const isStale = booleanParam(params, 'stale')
+  const isConsistent = booleanParam(params, 'consistent')
+  if (isStale && isConsistent) throw badRequestError('stale and consistent contradict each other: give one of them')
   if (isConsistent) return 'consistent'
-  return isStale && spanMs(params, 'max_stale') === 0 ? 'stale' : 'default'
+  return isStale && durationParamMs(params, 'max_stale') === 0 ? 'stale' : 'default'
 }
 
-function isOn(params: URLSearchParams, name: string): boolean {
+function booleanParam(params: URLSearchParams, name: string): boolean {
   const value = params.get(name)
   if (value === null || /^(0|f|false)$/i.test(value)) return false
   if (/^(|1|t|true)$/i.test(value)) return true
-  throw bad(`${name} is ${said(value)}: expected true or false`)
+  throw badRequestError(`${name} is ${quote(value)}: expected true or false`)
 }
 
-/** A duration of Go; 0 where it is missing. */
-function spanMs(params: URLSearchParams, name: string): number {
+/** Parses a Go duration. Returns 0 if the parameter is missing. */
+function durationParamMs(params: URLSearchParams, name: string): number {
   const text = params.get(name) || '0'
   const ms = parseDurationMs(text)
-  if (ms === undefined) throw bad(`${name} is ${said(text)}: expected a time with its unit, such as 30s or 5m`)
+  if (ms === undefined)
+    throw badRequestError(`${name} is ${quote(text)}: expected a time with its unit, such as 30s or 5m`)
   return ms
 }
 
-function said(text: string): string {
-  return JSON.stringify(text.slice(0, SAID_CHARS_MAX))
+function quote(text: string): string {
+  return JSON.stringify(text.slice(0, QUOTED_CHARS_MAX))
 }
 
-function bad(sentence: string): HttpError {
-  return new HttpError(400, sentence)
+function badRequestError(message: string): HttpError {
+  return new HttpError(400, message)
 }

@@ -1,16 +1,16 @@
-/** The tags that the list of services shows for one service. Pure. */
+/** Collects the tags of one service for `/v1/catalog/services`. */
 import type { InstanceFilter } from './filter.ts'
 import type { ListedService } from './ports.ts'
 
-/** Further ones are left out: some 10,000 tags. They are gathered in memory, and sorted in one go. */
+/** Enough for about 10,000 tags. Further tags are omitted, because all are held in memory and sorted synchronously. */
 const TAGS_BYTES_MAX = 1024 * 1024
 
-/** The memory of a tag in a table. */
+/** Estimates the memory that a tag takes in a set. */
 export function tagBytes(tag: string): number {
   return 80 + 2 * tag.length
 }
 
-/** Of the instances that match; undefined if none does. It yields empty pieces, to give way to other work. */
+/** Returns the tags of the matching instances, or undefined if no instance matches. Yields empty chunks to let other work run. */
 export function* tagsOf(
   service: ListedService,
   filter: InstanceFilter | undefined,
@@ -18,9 +18,9 @@ export function* tagsOf(
 ): Generator<string, readonly string[] | undefined, void> {
   let tags: Set<string> | undefined
   let bytes = 0
-  for (const some of listsOf(service, filter)) {
-    if (some !== undefined) tags ??= new Set()
-    for (const tag of some ?? []) {
+  for (const instanceTags of tagListsOf(service, filter)) {
+    if (instanceTags !== undefined) tags ??= new Set()
+    for (const tag of instanceTags ?? []) {
       if (tags?.has(tag) === true) continue
       bytes += tagBytes(tag)
       if (bytes > TAGS_BYTES_MAX) break
@@ -33,8 +33,11 @@ export function* tagsOf(
   return tags && [...tags].sort()
 }
 
-/** Undefined stands for an instance that does not match. */
-function* listsOf(service: ListedService, filter: InstanceFilter | undefined): Generator<Iterable<string> | undefined> {
+/** Yields lists of tags, and undefined for each instance that does not match. */
+function* tagListsOf(
+  service: ListedService,
+  filter: InstanceFilter | undefined,
+): Generator<Iterable<string> | undefined> {
   if (service.size > 0 && filter === undefined && service.tags !== undefined) return yield service.tags
   for (const listed of service.instances) {
     const instance = listed.read()

@@ -1,45 +1,45 @@
 /**
- * Listings of the catalog, as subjects of queries.
+ * Implements catalog listings as query subjects.
  *
- * Owns: their indexes, and who is woken by which change. Queries are filed by service, so a change costs only those who wait for it.
+ * Blocked queries are indexed by service, so a change wakes only the queries that wait for that service.
  */
 
 import type { Caller } from '../access/caller.ts'
 import type { MemberPort } from '../ports.ts'
-import { JSON_HEAD, type Subject, type View } from './blocking-query.ts'
-import type { Listing } from './listings.ts'
+import { JSON_HEAD, type QuerySubject, type SubjectView } from './blocking-query.ts'
+import type { CatalogListing } from './listings.ts'
 import type { CatalogPort, ConsulSources, ListedService } from './ports.ts'
 import type { ConsulQuery } from './query.ts'
-import { type Reader, readerOf } from './reader.ts'
+import { type ServiceAccess, serviceAccessOf } from './service-access.ts'
 
-type Parts = ConsulSources & { readonly member: MemberPort }
+type CatalogDependencies = ConsulSources & { readonly member: MemberPort }
 
 export class ServiceSubjects {
-  readonly #parts: Parts
-  /** Under undefined: those who wait for any service. */
+  readonly #parts: CatalogDependencies
+  /** The listeners by service name. The key undefined holds the listeners for all services. */
   readonly #byName = new Map<string | undefined, Set<() => void>>()
   #stopListening: (() => void) | undefined
 
-  constructor(parts: Parts) {
+  constructor(parts: CatalogDependencies) {
     this.#parts = parts
   }
 
-  /** @param path Of the request. */
-  subjectOf(path: string, listing: Listing, query: ConsulQuery): Subject {
+  /** @param path The request's path. */
+  subjectOf(path: string, listing: CatalogListing, query: ConsulQuery): QuerySubject {
     const { catalog, datacenter, member } = this.#parts
     const { name } = listing
     const onTagsLeftOut = (): void => catalog.onIncomplete('tags')
-    const viewOf = (caller: Caller): View => {
-      const reader = readerOf(caller, catalog.directory)
-      const isDenied = name !== undefined && !reader.mayRead(name)
-      const audience = name === undefined ? reader.key : isDenied
+    const viewOf = (caller: Caller): SubjectView => {
+      const access = serviceAccessOf(caller, catalog.directory)
+      const isDenied = name !== undefined && !access.mayRead(name)
+      const audience = name === undefined ? access.key : isDenied
       const ownIndex = (): number => (name === undefined ? catalog.index : catalog.indexOf(name))
       return {
         isDenied,
         index: () => Math.max(isDenied ? 1 : ownIndex(), member.store.auth.index),
-        listen: (look) => this.#listen(name, look),
-        answer: () => ({
-          question: JSON.stringify([
+        listen: (onChange) => this.#listen(name, onChange),
+        result: () => ({
+          resource: JSON.stringify([
             path,
             audience,
             query.tags,
@@ -48,20 +48,21 @@ export class ServiceSubjects {
             query.isPretty,
           ]),
           version: `${name === undefined ? catalog.version : ownIndex()} ${member.store.auth.index}`,
-          render: () => listing.render({ services: visible(catalog, name, reader), query, datacenter, onTagsLeftOut }),
+          render: () =>
+            listing.render({ services: visibleServices(catalog, name, access), query, datacenter, onTagsLeftOut }),
           headOf: () => JSON_HEAD,
         }),
       }
     }
-    return { current: () => catalog.current(), viewOf }
+    return { sync: () => catalog.sync(), viewOf }
   }
 
-  #listen(name: string | undefined, look: () => void): () => void {
+  #listen(name: string | undefined, onChange: () => void): () => void {
     if (this.#byName.size === 0) this.#stopListening = this.#parts.catalog.listen((names) => this.#wake(names))
     const waiting = this.#byName.get(name) ?? new Set()
-    this.#byName.set(name, waiting.add(look))
+    this.#byName.set(name, waiting.add(onChange))
     return () => {
-      waiting.delete(look)
+      waiting.delete(onChange)
       if (waiting.size === 0) this.#byName.delete(name)
       if (this.#byName.size === 0) this.#stopListening?.()
     }
@@ -69,14 +70,18 @@ export class ServiceSubjects {
 
   #wake(names: ReadonlySet<string> | undefined): void {
     for (const name of names === undefined ? this.#byName.keys() : [undefined, ...names]) {
-      for (const look of this.#byName.get(name) ?? []) look()
+      for (const onChange of this.#byName.get(name) ?? []) onChange()
     }
   }
 }
 
-/** An empty list is how this API denies a service. */
-function* visible(catalog: CatalogPort, name: string | undefined, reader: Reader): Generator<ListedService> {
+/** Omits the services that the caller may not read. This API reports a denied service as an empty list. */
+function* visibleServices(
+  catalog: CatalogPort,
+  name: string | undefined,
+  access: ServiceAccess,
+): Generator<ListedService> {
   for (const service of name === undefined ? catalog.services() : [catalog.service(name)]) {
-    if (service !== undefined && reader.mayRead(service.name)) yield service
+    if (service !== undefined && access.mayRead(service.name)) yield service
   }
 }

@@ -1,41 +1,45 @@
 /**
- * Bodies of answers that many clients want at the same moment, as after a change that wakes them all.
+ * Renders a response body once and sends the same bytes to all clients that need it at the same time, as when a change wakes many blocking
+ * queries.
  *
- * Owns: rendering each once and sending the same bytes to all, in slices of the loop; the bound of those bytes. A body counts against that
- * while somebody is receiving it. Leaves to others: keeping it for later (`../response/kept-bodies.ts`).
+ * The work is done in time slices. A body counts against `catalogBytesMax` while any client is receiving it. `../response/body-cache.ts`
+ * caches it for later requests.
  */
 
 import type { FastifyReply } from 'fastify'
 import { unpooled } from '../../platform/unpooled.ts'
 import type { HeaderPairs } from '../access/cors.ts'
-import type { Peer } from '../clients/client-table.ts'
+import type { ClientSocket } from '../clients/client-table.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
-import type { Slices } from '../keys/slices.ts'
+import type { TimeSlicer } from '../keys/time-slicer.ts'
 import type { HttpLimits } from '../limits.ts'
-import { type BodyKey, KeptBodies } from '../response/kept-bodies.ts'
+import { BodyCache, type BodyKey } from '../response/body-cache.ts'
 import { closeIfUnread, LARGE_BYTES, sendHead } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 
-/** Characters that are gathered before they become bytes. */
+/** How many characters are collected before they are encoded into a buffer. */
 const CHUNK_CHARS = 256 * 1024
 
-/** Called at once, while its pieces are taken later. @param reserve Counts memory that it needs beside the body. May throw an HttpError. */
-export type Render = (reserve: (bytes: number) => void) => Iterable<string>
+/**
+ * Is called immediately, but the chunks that it returns are consumed later.
+ * @param reserve Accounts for memory that is needed in addition to the body. May throw an HttpError.
+ */
+export type RenderBody = (reserve: (bytes: number) => void) => Iterable<string>
 
-export interface Head {
+export interface ResponseHead {
   readonly status: number
   readonly pairs: HeaderPairs
 }
 
-export interface Receiver {
+export interface BodyReceiver {
   readonly reply: FastifyReply
-  headOf(bodyBytes: number): Head
-  /** Checked just before the body is sent, since a long body is rendered from later states too. */
+  headOf(bodyBytes: number): ResponseHead
+  /** Checked just before the body is sent, since rendering a long body also reads later states of the store. */
   isAuthorized(): boolean
-  /** @param isSent False: it was no longer authorized, and nothing was sent. */
+  /** @param isSent False if the receiver was no longer authorized, so that nothing was sent. */
   done(isSent: boolean): void
-  /** Answers with an error instead. */
+  /** Responds with an error instead of the body. */
   fail(error: unknown): void
 }
 
@@ -44,92 +48,92 @@ interface RenderedBody {
   readonly bytes: number
 }
 
-interface Body {
+interface SharedBody {
   readonly key: BodyKey
-  /** Who asked first. Its bytes count for that client. */
-  readonly owner: Peer
-  /** Undefined: it is complete. */
-  pieces: Iterator<string> | undefined
+  /** The first client that requested the body. The memory is charged to that client. */
+  readonly owner: ClientSocket
+  /** Produces the remaining text. Undefined once the body is fully rendered. */
+  source: Iterator<string> | undefined
   text: string
   readonly chunks: Buffer[]
   bytes: number
-  /** What it has taken of the bound. */
+  /** The bytes reserved from `catalogBytesMax`. */
   reservedBytes: number
-  /** Have not been sent anything yet. */
-  readonly waiting: Set<Receiver>
-  /** Answers that have not ended. */
-  users: number
+  /** The receivers that have not been sent anything yet. */
+  readonly waiting: Set<BodyReceiver>
+  /** The number of responses that have not ended. */
+  refCount: number
 }
 
 export class SharedBodies {
-  readonly #slices: Slices
+  readonly #slices: TimeSlicer
   readonly #limits: HttpLimits
-  readonly #bodies = new Map<string, Body>()
+  readonly #bodies = new Map<string, SharedBody>()
   readonly #memory: SharedLimit
-  readonly #kept: KeptBodies<RenderedBody>
+  readonly #cache: BodyCache<RenderedBody>
   readonly #onRefusal: () => void
 
-  constructor({ slices, limits, share }: RouteContext, onRefusal: () => void) {
+  constructor({ slices, limits, createLimit }: RouteContext, onRefusal: () => void) {
     this.#onRefusal = onRefusal
-    this.#memory = share('catalogBytesMax')
-    this.#kept = new KeptBodies(limits.keptBytesMax)
+    this.#memory = createLimit('catalogBytesMax')
+    this.#cache = new BodyCache(limits.keptBytesMax)
     this.#slices = slices
     this.#limits = limits
   }
 
   /** @throws HttpError */
-  send(bodyKey: BodyKey, render: Render, receiver: Receiver): void {
+  send(bodyKey: BodyKey, render: RenderBody, receiver: BodyReceiver): void {
     if (receiver.reply.raw.destroyed) return
-    const kept = this.#kept.find(bodyKey)
-    // The kernel takes so much at once. So it needs no place, as the answer for one key needs none.
-    if (kept !== undefined && kept.bytes <= LARGE_BYTES && this.#writeAtOnce(kept, receiver)) return
-    const key = `${bodyKey.version} ${bodyKey.question}`
-    const body = this.#bodies.get(key) ?? this.#begin(bodyKey, kept ?? render, receiver.reply.request.socket)
+    const cached = this.#cache.find(bodyKey)
+    // The kernel accepts a body this small in one write. So it needs no reservation, like the response for a single key.
+    if (cached !== undefined && cached.bytes <= LARGE_BYTES && this.#writeAtOnce(cached, receiver)) return
+    const key = `${bodyKey.version} ${bodyKey.resource}`
+    const body = this.#bodies.get(key) ?? this.#begin(bodyKey, cached ?? render, receiver.reply.request.socket)
     this.#bodies.set(key, body)
-    body.users += 1
+    body.refCount += 1
     receiver.reply.raw.on('close', () => {
-      body.users -= 1
-      if (body.users === 0) this.#forget(key, body)
+      body.refCount -= 1
+      if (body.refCount === 0) this.#release(key, body)
     })
     body.waiting.add(receiver)
     if (body.waiting.size > 1) return
     const work = (pause: () => boolean): boolean => this.#work(key, body, pause)
-    if (!this.#slices.first(work)) this.#slices.add(work)
+    if (!this.#slices.runNow(work)) this.#slices.add(work)
   }
 
-  /** False: this pass of the loop has sent enough. */
-  #writeAtOnce(body: RenderedBody, receiver: Receiver): boolean {
-    return this.#slices.first(() => {
+  /** Returns false if this event loop iteration has used up its time slice. */
+  #writeAtOnce(body: RenderedBody, receiver: BodyReceiver): boolean {
+    return this.#slices.runNow(() => {
       this.#write(body, receiver)
       return true
     })
   }
 
-  #begin(key: BodyKey, source: RenderedBody | Render, owner: Peer): Body {
-    const body: Body = {
+  #begin(key: BodyKey, content: RenderedBody | RenderBody, owner: ClientSocket): SharedBody {
+    const body: SharedBody = {
       key,
       owner,
-      pieces: undefined,
+      source: undefined,
       text: '',
       chunks: [],
       bytes: 0,
       reservedBytes: 0,
       waiting: new Set(),
-      users: 0,
+      refCount: 0,
     }
-    if (typeof source === 'function') body.pieces = source((bytes) => this.#reserve(body, bytes))[Symbol.iterator]()
-    else this.#append(body, source)
+    if (typeof content === 'function') body.source = content((bytes) => this.#reserve(body, bytes))[Symbol.iterator]()
+    else this.#append(body, content)
     return body
   }
 
-  #work(key: string, body: Body, pause: () => boolean): boolean {
+  #work(key: string, body: SharedBody, pause: () => boolean): boolean {
     try {
-      while (body.pieces !== undefined && body.users > 0) {
-        this.#renderPiece(body, body.pieces)
+      while (body.source !== undefined && body.refCount > 0) {
+        this.#renderNext(body, body.source)
         if (pause()) return false
       }
     } catch (error) {
-      this.#forget(key, body)
+      this.#release(key, body)
       for (const receiver of body.waiting) receiver.fail(error)
       return true
     }
@@ -141,32 +145,32 @@ export class SharedBodies {
     return body.waiting.size === 0
   }
 
-  #renderPiece(body: Body, pieces: Iterator<string>): void {
-    const next = pieces.next()
-    if (next.done === true) body.pieces = undefined
+  #renderNext(body: SharedBody, source: Iterator<string>): void {
+    const next = source.next()
+    if (next.done === true) body.source = undefined
     else body.text += next.value
     if (next.done !== true && body.text.length < CHUNK_CHARS) return
     const chunk = unpooled(Buffer.from(body.text))
     body.text = ''
     this.#append(body, { chunks: [chunk], bytes: chunk.length })
-    if (next.done === true) this.#kept.keep(body.key, { chunks: body.chunks, bytes: body.bytes }, body.bytes)
+    if (next.done === true) this.#cache.store(body.key, { chunks: body.chunks, bytes: body.bytes }, body.bytes)
   }
 
-  #reserve(body: Body, bytes: number): void {
-    if (!this.#memory.take(body.owner, bytes)) {
+  #reserve(body: SharedBody, bytes: number): void {
+    if (!this.#memory.tryAcquire(body.owner, bytes)) {
       this.#onRefusal()
       throw new HttpError(503, 'this member has no memory for the answer now: retry, or ask for less')
     }
     body.reservedBytes += bytes
   }
 
-  #append(body: Body, { chunks, bytes }: RenderedBody): void {
+  #append(body: SharedBody, { chunks, bytes }: RenderedBody): void {
     this.#reserve(body, bytes)
     body.chunks.push(...chunks)
     body.bytes += bytes
   }
 
-  #write({ chunks, bytes }: RenderedBody, { reply, headOf, isAuthorized, done }: Receiver): void {
+  #write({ chunks, bytes }: RenderedBody, { reply, headOf, isAuthorized, done }: BodyReceiver): void {
     if (!isAuthorized()) return done(false)
     const response = reply.hijack().raw
     done(true)
@@ -178,9 +182,9 @@ export class SharedBodies {
     closeIfUnread(response, this.#limits.stallMsMax)
   }
 
-  #forget(key: string, body: Body): void {
+  #release(key: string, body: SharedBody): void {
     if (this.#bodies.get(key) !== body) return
     this.#bodies.delete(key)
-    this.#memory.give(body.owner, body.reservedBytes)
+    this.#memory.release(body.owner, body.reservedBytes)
   }
 }

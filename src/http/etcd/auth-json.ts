@@ -1,8 +1,7 @@
 /**
- * Users and roles as JSON: bodies that come in, answers that go out.
+ * Parses and renders the JSON for users and roles, with etcd's field order.
  *
- * Owns: the shapes of bodies, and the order of fields going out. As in etcd, what follows the first value of a body is ignored.
- * Leaves to others: what is done with them (auth/).
+ * As in etcd, anything after the first JSON value of a request body is ignored.
  */
 
 import * as v from 'valibot'
@@ -12,8 +11,8 @@ import type { RoleInput } from '../../auth/roles.ts'
 import type { UserInput } from '../../auth/users.ts'
 import { endOfString } from '../../platform/json-size.ts'
 import { tryParseJson } from '../../platform/schema.ts'
+import type { Chunks } from '../keys/chunks.ts'
 import { jsonString } from '../keys/json.ts'
-import type { Pieces } from '../keys/pieces.ts'
 import { GO_STRING, GO_STRINGS, goStruct } from './go-struct.ts'
 
 const USER = goStruct({
@@ -31,18 +30,18 @@ const ROLE = goStruct({
   revoke: v.nullish(PERMISSIONS),
 })
 
-/** The body of a PUT of a user. Undefined: it is not that. */
+/** Parses the body of a user PUT. Returns undefined if it is invalid. */
 export function decodeUser(text: string): UserInput | undefined {
   return tryParseJson(USER, firstValue(text))
 }
 
-/** The body of a PUT of a role. Undefined: it is not that. */
+/** Parses the body of a role PUT. Returns undefined if it is invalid. */
 export function decodeRole(text: string): RoleInput | undefined {
   const input = tryParseJson(ROLE, firstValue(text))
   return input && { ...input, grant: input.grant ?? undefined, revoke: input.revoke ?? undefined }
 }
 
-/** The text of the first JSON value, when it is an object or null: no other is of use. Its end may be missing. */
+/** Returns the text of the first JSON value if it is null or a complete object, otherwise undefined. */
 function firstValue(text: string): string | undefined {
   const start = /[^ \t\r\n]/.exec(text)?.index ?? text.length
   if (text.startsWith('null', start)) return 'null'
@@ -55,13 +54,16 @@ function firstValue(text: string): string | undefined {
   return undefined
 }
 
-/** A user with the names of its roles: the answer to a change. */
+/** Renders a user with only the names of its roles, for the response to a change. */
 export function renderUser({ user, roles }: User): string {
   return `{"user":${jsonString(user)},"roles":${renderList(roles)}}`
 }
 
-/** A user with its roles in full: the answer to a question. @param roles Those that exist. */
-export function* userPieces(user: User, roles: readonly Role[]): Pieces {
+/**
+ * Renders a user with its full roles, for the response to a GET.
+ * @param roles The user's roles that exist.
+ */
+export function* userChunks(user: User, roles: readonly Role[]): Chunks {
   const start = `{"user":${jsonString(user.user)}`
   if (roles.length === 0) return `${start}}`
   yield `${start},"roles":[`
@@ -69,8 +71,8 @@ export function* userPieces(user: User, roles: readonly Role[]): Pieces {
   return ']}'
 }
 
-/** All users, each as it is when its turn comes; roles that do not exist are left out. */
-export function* usersPieces(records: AuthRecords): Pieces {
+/** Renders all users, reading each record only when it is reached. Roles that do not exist are omitted. */
+export function* userListChunks(records: AuthRecords): Chunks {
   const names = records.userNames()
   if (names.length === 0) return '{"users":null}\n'
   yield '{"users":['
@@ -80,14 +82,14 @@ export function* usersPieces(records: AuthRecords): Pieces {
     if (user === undefined) continue
     const roles = (user.roles ?? []).map((role) => records.role(role)).filter((role) => role !== undefined)
     yield separator
-    yield yield* userPieces(user, roles)
+    yield yield* userChunks(user, roles)
     separator = ','
   }
   return ']}\n'
 }
 
-/** All roles, each as it is when its turn comes. */
-export function* rolesPieces(records: AuthRecords): Pieces {
+/** Renders all roles, reading each record only when it is reached. */
+export function* roleListChunks(records: AuthRecords): Chunks {
   yield '{"roles":['
   let separator = ''
   for (const name of records.roleNames()) {
@@ -99,7 +101,6 @@ export function* rolesPieces(records: AuthRecords): Pieces {
   return ']}\n'
 }
 
-/** A role. */
 export function renderRole({ role, permissions, grant, revoke }: Role): string {
   let text = `{"role":${jsonString(role)},"permissions":${renderPermissions(permissions)}`
   if (grant !== undefined) text += `,"grant":${renderPermissions(grant)}`

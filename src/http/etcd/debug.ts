@@ -1,7 +1,7 @@
 /**
- * `/debug/vars`: what this process is and where it stands, in the form of etcd.
+ * `/debug/vars`: the process's command line, memory and Raft status, in etcd's format.
  *
- * Owns: the form. Values that only a Go program has are left out; those that are left mean what their names say.
+ * Values that only a Go program has are omitted.
  */
 
 import { readFileSync } from 'node:fs'
@@ -16,8 +16,8 @@ const PROGRESS_STATES = {
   snapshot: 'StateSnapshot',
 } as const satisfies Record<RaftView['progress'][number]['state'], string>
 
-/** What etcd writes where there is no member. */
-const NOBODY = '0'
+/** The id that etcd reports when there is no such member. */
+const NO_MEMBER_ID = '0'
 
 export async function debugRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
   const limit = fileDescriptorLimit()
@@ -33,7 +33,7 @@ export async function debugRoutes(app: FastifyInstance, { member }: RouteContext
   })
 }
 
-/** How many files this process may have open. Undefined where the system does not say, or says "unlimited". */
+/** Returns the process's limit of open files, or undefined if it is unknown or unlimited. */
 function fileDescriptorLimit(): number | undefined {
   try {
     const [, soft] = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? []
@@ -44,7 +44,7 @@ function fileDescriptorLimit(): number | undefined {
   }
 }
 
-/** Those of Go's `runtime.MemStats` that mean the same here. Bytes. */
+/** Returns the fields of Go's `runtime.MemStats` that have an equivalent in Node.js, in bytes. */
 function memoryStats(): object {
   const { rss, heapTotal, heapUsed, external } = process.memoryUsage()
   return {
@@ -60,23 +60,23 @@ function memoryStats(): object {
 function raftStatus(member: MemberPort): object {
   const { vote, lastIndex, progress } = member.raftView()
   const { state } = member.selfStats()
-  const shown: Record<string, object> = {}
+  const progressById: Record<string, object> = {}
   for (const { id, matchIndex, nextIndex, state: kind } of progress) {
-    shown[id] = { match: matchIndex, next: nextIndex, state: PROGRESS_STATES[kind] }
+    progressById[id] = { match: matchIndex, next: nextIndex, state: PROGRESS_STATES[kind] }
   }
-  // A leader of etcd is a follower of its own.
+  // etcd includes the leader itself in the progress table.
   if (state === 'StateLeader') {
-    shown[member.memberId] = { match: lastIndex, next: lastIndex + 1, state: PROGRESS_STATES.replicate }
+    progressById[member.memberId] = { match: lastIndex, next: lastIndex + 1, state: PROGRESS_STATES.replicate }
   }
   return {
     id: member.memberId,
     term: member.raftTerm,
-    vote: vote ?? NOBODY,
+    vote: vote ?? NO_MEMBER_ID,
     commit: member.raftIndex,
-    lead: member.leader() ?? NOBODY,
+    lead: member.leader() ?? NO_MEMBER_ID,
     raftState: state,
     applied: member.appliedIndex,
-    progress: Object.fromEntries(Object.entries(shown).sort(([a], [b]) => (a < b ? -1 : 1))),
-    leadtransferee: NOBODY,
+    progress: Object.fromEntries(Object.entries(progressById).sort(([a], [b]) => (a < b ? -1 : 1))),
+    leadtransferee: NO_MEMBER_ID,
   }
 }

@@ -1,8 +1,8 @@
-/** Bodies as etcd decodes them: names of fields count in any case, and null stands for a value that is missing. */
+/** Schemas that decode JSON as etcd's Go code does: field names are case-insensitive, and null counts as a missing value. */
 import * as v from 'valibot'
 import { RECORD } from '../../platform/schema.ts'
 
-/** @param entries With names in lower case. */
+/** @param entries The fields, with their names in lower case. */
 export function goStruct<Entries extends v.ObjectEntries>(entries: Entries) {
   return v.pipe(
     v.nullish(RECORD, {}),

@@ -1,18 +1,18 @@
 /**
- * `/version`, `/health` and `/metrics`.
+ * The routes `/version`, `/health` and `/metrics`.
  */
 
 import type { FastifyInstance } from 'fastify'
 import { parseTokenHeader } from '../../auth/tokens.ts'
 import type { Caller } from '../access/caller.ts'
-import { Rights } from '../access/rights.ts'
+import { KeyAuthorizer } from '../access/key-authorizer.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { FOR_ANYONE, FOR_OBSERVERS } from '../routing/declarations.ts'
 
-/** The versions of etcd that clients take this for, and choose their protocol by. */
+/** The etcd versions that muster reports. Clients choose their protocol by them. */
 export const ETCD_VERSION = { server: '2.3.8', cluster: '2.3.0' } as const
-/** The answer of `/version`. */
+/** The response body of `/version`. */
 export const VERSION = `{"etcdserver":"${ETCD_VERSION.server}","etcdcluster":"${ETCD_VERSION.cluster}"}`
 
 export async function healthRoutes(app: FastifyInstance, { member, guard }: RouteContext): Promise<void> {
@@ -21,7 +21,7 @@ export async function healthRoutes(app: FastifyInstance, { member, guard }: Rout
     const hasLeader = await new Promise<boolean>((done) => member.healthy(done))
     const alarms = member.alarms()
     const alarm = alarms.find(({ isWarning }) => isWarning !== true)
-    // A warning is healthy: whoever takes an unhealthy member out of service would take all of them when their disks fill up.
+    // A warning still counts as healthy. Otherwise a tool that removes unhealthy members would remove all of them when their disks fill up.
     if (hasLeader && alarm === undefined)
       return JSON.stringify({ health: 'true', reason: alarms[0] && `WARNING ${alarms[0].code}` })
     reply.code(503).header('x-content-type-options', 'nosniff')
@@ -29,10 +29,11 @@ export async function healthRoutes(app: FastifyInstance, { member, guard }: Rout
   })
   app.all('/metrics', FOR_OBSERVERS, async ({ raw }, reply) => {
     const caller = await new Promise<Caller>((done) => guard.identify(raw, done))
-    // Otherwise a revoked token would blind the alerts on services unnoticed. A wrong password has always been ignored here.
+    // Reject an invalid token, or its revocation would silently disable the alerts on services. A wrong password has always been ignored
+    // here.
     const rejection = parseTokenHeader(raw.headers.authorization ?? '') && caller.rejection('reader')
     if (rejection !== undefined) throw rejection
-    const rights = new Rights(guard.permit(caller))
+    const rights = new KeyAuthorizer(guard.permit(caller))
     return member.metricsText(caller.user && ((directory) => rights.may('read', directory, true))).then(
       (text) => reply.type('text/plain; version=0.0.4; charset=utf-8').send(text),
       () => reply.code(500).send('metrics cannot be read\n'),

@@ -1,7 +1,7 @@
 /**
- * `/config/local/log`: the level of this process's log, changed while it runs.
+ * `/config/local/log`: changes this process's log level at runtime.
  *
- * Owns: the words of etcd for levels, and which of ours each means. Leaves to others: the log itself (`server/clients/http-server.ts`).
+ * Maps etcd's level names to ours. `server/clients/http-server.ts` applies the level.
  */
 
 import type { FastifyInstance } from 'fastify'
@@ -14,7 +14,7 @@ import { GO_STRING, goStruct } from './go-struct.ts'
 /** A level of our log. */
 export type LocalLogLevel = 'fatal' | 'error' | 'warn' | 'info' | 'debug' | 'trace'
 
-/** Bytes of a body. A longer one is no level, and answered as one that is no JSON. */
+/** A larger body gets the same error as invalid JSON. */
 const BODY_BYTES_MAX = 4096
 
 const BODY = goStruct({ level: GO_STRING })

@@ -1,8 +1,7 @@
 /**
- * `/v2/members` and `/v2/machines`: who is in the cluster, and changing it.
+ * The routes `/v2/members` and `/v2/machines`, which list and change the cluster's members.
  *
- * Owns: paths, methods, statuses and bodies. Leaves to others: who may (guard), what a body says (peer-urls), whether a change is
- * wise (the member).
+ * `peer-urls.ts` parses the bodies, and the member decides whether a change is safe.
  */
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
@@ -11,7 +10,7 @@ import { identityHeaders } from '../../platform/cluster-identity.ts'
 import type { Audit } from '../access/audit.ts'
 import { SharedLimit } from '../clients/shared-limit.ts'
 import { jsonString } from '../keys/json.ts'
-import type { MemberChangeAnswer, MemberPort } from '../ports.ts'
+import type { MemberPort, MembershipChangeResult } from '../ports.ts'
 import { decodeUtf8 } from '../request/text.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
@@ -20,15 +19,15 @@ import { HttpError, Rejection } from '../routing/errors.ts'
 import { addHeaders, replyNotAllowed } from '../routing/reply.ts'
 import { parsePeerUrls } from './peer-urls.ts'
 
-/** Bytes of a body. A longer one is refused with 413; etcd reads any. */
+/** A larger body is refused with 413. etcd has no such limit. */
 const BODY_BYTES_MAX = 1024 * 1024
-/** Bytes of all such bodies being received at a time. One more is refused with 503. */
+/** The total size of the bodies being received at a time. Beyond it, requests are refused with 503. */
 const BODIES_BYTES_MAX = 4 * 1024 * 1024
 
-type MemberAddAnswer = Parameters<Parameters<MemberPort['memberChanges']['add']>[1]>[0]
+type MemberAddResult = Parameters<Parameters<MemberPort['memberChanges']['add']>[1]>[0]
 
 export async function memberRoutes(app: FastifyInstance, { member, audit }: RouteContext): Promise<void> {
-  // Only those who were admitted see the cluster's id.
+  // Only authorized callers see the cluster id.
   const setHeaders = async (_: FastifyRequest, reply: FastifyReply): Promise<void> => {
     addHeaders(reply.type(JSON_TYPE), identityHeaders(member))
   }
@@ -37,44 +36,44 @@ export async function memberRoutes(app: FastifyInstance, { member, audit }: Rout
   // etcd has one handler for all paths below, with these methods in this order.
   for (const url of ['/v2/members', '/v2/members/*']) {
     app.get(url, { ...FOR_ANYONE, preParsing: setHeaders }, (request) => {
-      const below = wildcardOf(request)
-      if (!below) return `{"members":[${member.members().map(renderMember).join(',')}]}\n`
-      if (below !== 'leader') throw new HttpError(404, 'Not found')
+      const subpath = wildcardOf(request)
+      if (!subpath) return `{"members":[${member.members().map(renderMember).join(',')}]}\n`
+      if (subpath !== 'leader') throw new HttpError(404, 'Not found')
       const leader = member.members().find(({ id }) => id === member.leader())
-      // Clients ask this to find out whether they should wait at another member.
+      // Clients use this route to find out whether they should move their watches to another member.
       if (leader === undefined || member.freshness.isStale) throw new HttpError(503, 'During election')
       return `${renderMember(leader)}\n`
     })
     app.post(url, { config, preParsing: [setHeaders, checkType] }, async (request, reply) => {
-      const answer = await new Promise<MemberAddAnswer>((done) =>
+      const result = await new Promise<MemberAddResult>((done) =>
         member.memberChanges.add(peerUrlsOf(request), done, request.permit.authorize),
       )
-      auditMembers(audit, request, 'added', answer, {
-        name: answer.ok ? answer.member.id : undefined,
+      auditMembers(audit, request, 'added', result, {
+        name: result.ok ? result.member.id : undefined,
         peerURLs: peerUrlsOf(request),
       })
-      if (!answer.ok) throw errorOf(answer, '')
-      return reply.code(201).send(`${renderMember(answer.member)}\n`)
+      if (!result.ok) throw errorOf(result, '')
+      return reply.code(201).send(`${renderMember(result.member)}\n`)
     })
     app.delete(url, { ...FOR_ROOT, preParsing: [setHeaders, checkId] }, async (request, reply) => {
       const id = idOf(request)
-      const answer = await new Promise<MemberChangeAnswer>((done) =>
+      const result = await new Promise<MembershipChangeResult>((done) =>
         member.memberChanges.remove(id, done, request.permit.authorize),
       )
-      auditMembers(audit, request, 'removed', answer, { name: id })
-      if (answer.ok) return reply.code(204).send('')
-      throw answer.reason === 'idRemoved'
+      auditMembers(audit, request, 'removed', result, { name: id })
+      if (result.ok) return reply.code(204).send('')
+      throw result.reason === 'idRemoved'
         ? new HttpError(410, `Member permanently removed: ${id}`)
-        : errorOf(answer, id)
+        : errorOf(result, id)
     })
     app.put(url, { config, preParsing: [setHeaders, checkId, checkType] }, async (request, reply) => {
       const id = idOf(request)
-      const answer = await new Promise<MemberChangeAnswer>((done) =>
+      const result = await new Promise<MembershipChangeResult>((done) =>
         member.memberChanges.update(id, peerUrlsOf(request), done, request.permit.authorize),
       )
-      auditMembers(audit, request, 'changed', answer, { name: id, peerURLs: peerUrlsOf(request) })
-      if (answer.ok) return reply.code(204).send('')
-      throw errorOf(answer, id)
+      auditMembers(audit, request, 'changed', result, { name: id, peerURLs: peerUrlsOf(request) })
+      if (result.ok) return reply.code(204).send('')
+      throw errorOf(result, id)
     })
   }
   const clientUrls = (): string[] => member.members().flatMap(({ clientURLs }) => clientURLs)
@@ -86,15 +85,18 @@ export async function memberRoutes(app: FastifyInstance, { member, audit }: Rout
   })
 }
 
-/** A change that has failed may still be under way. One that was refused for its id or URL is not. */
+/**
+ * Writes a membership change to the audit log. A failed change is logged too, because it may still take effect. A change that was rejected
+ * for its id or URL is not.
+ */
 export function auditMembers(
   audit: Audit,
   { caller }: FastifyRequest,
   action: 'added' | 'changed' | 'removed',
-  answer: MemberChangeAnswer,
+  result: MembershipChangeResult,
   fields: { readonly name: string | undefined; readonly peerURLs?: readonly string[] },
 ): void {
-  if (answer.ok || answer.reason === 'failed') audit.action(caller, `member.${action}`, fields, answer.ok)
+  if (result.ok || result.reason === 'failed') audit.action(caller, `member.${action}`, fields, result.ok)
 }
 
 async function checkId(request: FastifyRequest, reply: FastifyReply): Promise<void> {
@@ -109,7 +111,7 @@ async function checkType({ raw }: FastifyRequest): Promise<void> {
   if (type !== JSON_TYPE) throw new HttpError(415, `Bad Content-Type ${type}, accept ${JSON_TYPE}`)
 }
 
-/** The id as it is printed, from one in any spelling of hex. */
+/** Returns the member id from the path in canonical form: lower-case hex without leading zeros. */
 function idOf(request: FastifyRequest): string {
   const given = wildcardOf(request) ?? ''
   const id = /^0*([0-9a-f]{1,16})$/i.exec(given)?.[1]?.toLowerCase()
@@ -123,13 +125,13 @@ function peerUrlsOf(request: FastifyRequest): readonly string[] {
   return parsed.urls
 }
 
-function errorOf(answer: Extract<MemberChangeAnswer, { readonly ok: false }>, id: string): HttpError {
-  if (answer.reason === 'denied') return new Rejection('unauthorized')
-  if (answer.reason === 'peerUrlExists') return new HttpError(409, 'membership: peerURL exists')
-  if (answer.reason === 'idExists') return new HttpError(409, 'membership: ID exists')
-  if (answer.reason === 'idNotFound') return new HttpError(404, `No such member: ${id}`)
-  // etcd gives no reason, and its clients look for none. Whoever reads the answer is told what to wait for.
-  return new HttpError(500, answer.reason === 'failed' ? answer.why : 'Internal Server Error')
+function errorOf(result: Extract<MembershipChangeResult, { readonly ok: false }>, id: string): HttpError {
+  if (result.reason === 'denied') return new Rejection('unauthorized')
+  if (result.reason === 'peerUrlExists') return new HttpError(409, 'membership: peerURL exists')
+  if (result.reason === 'idExists') return new HttpError(409, 'membership: ID exists')
+  if (result.reason === 'idNotFound') return new HttpError(404, `No such member: ${id}`)
+  // etcd gives no reason, and its clients do not read one. We include it so that a person can see what to wait for.
+  return new HttpError(500, result.reason === 'failed' ? result.why : 'Internal Server Error')
 }
 
 function renderMember({ id, name, peerURLs, clientURLs }: MemberJson): string {

@@ -1,13 +1,14 @@
 /**
- * What the port of a member tells, as metrics.
- *
- * Owns: which of etcd's names it has under (all of these are read when somebody scrapes). Leaves to others: counting.
+ * Exposes the member's state as metrics, mostly under etcd's names. All values are read at scrape time.
  */
 import type { Metrics } from '../../platform/metrics.ts'
 import type { MemberPort, PeerTraffic } from '../ports.ts'
 import { ETCD_VERSION } from './health.ts'
 
-/** Registers the metrics of a member. @param watches How many watches are waiting or streaming. */
+/**
+ * Registers the metrics of a member.
+ * @param watches Returns the number of open watches.
+ */
 export function registerMemberMetrics(metrics: Metrics, member: MemberPort, watches: () => number): void {
   metrics.gauge('etcd_server_has_leader', 'Whether this member knows a leader.', () =>
     member.leader() === undefined ? 0 : 1,

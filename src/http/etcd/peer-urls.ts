@@ -1,24 +1,24 @@
 /**
- * The body of a request that adds or moves a member: `{"peerURLs":["http://host:port",…]}`.
+ * Parses and validates the body of a request that adds or updates a member: `{"peerURLs":["http://host:port",…]}`.
  *
- * Owns: what is wrong with the URLs. Leaves to others: whether they are free.
+ * It does not check whether the URLs are already in use.
  */
 import { tryParseJson } from '../../platform/schema.ts'
 import { GO_STRINGS, goStruct } from './go-struct.ts'
 
-/** URLs of one member. More: 400; etcd takes any number, replicates them and shows them for ever. */
+/** The most URLs per member. More get status 400. etcd accepts any number, and replicates and lists them forever. */
 const URLS_MAX = 64
-/** Characters of a URL. More: 400. */
+/** A longer URL gets status 400. */
 const URL_CHARS_MAX = 2048
 
 const BODY = goStruct({ peerurls: GO_STRINGS })
-/** etcd also takes a login, a query or a fragment, and then cannot reach the member. */
+/** etcd also accepts credentials, a query or a fragment, and then cannot reach the member. */
 const ORIGIN = /^https?:\/\/[^\s\p{Cc}/?#@"\\`{}]+:\d+(?<path>\/.*)?$/isu
 
-/** The URLs, sorted; or what is wrong with them, for a 400. */
+/** The sorted URLs, or the error message for a 400 response. */
 export type PeerUrls = { readonly urls: readonly string[] } | { readonly fault: string }
 
-/** @param text Text of the body, decoded. */
+/** @param text The decoded request body. */
 export function parsePeerUrls(text: string): PeerUrls {
   const body = tryParseJson(BODY, text)
   if (body === undefined) return { fault: 'the body is not JSON of the form {"peerURLs":["http://host:port"]}' }

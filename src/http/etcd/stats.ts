@@ -1,5 +1,5 @@
 /**
- * `/v2/stats/self`, `/v2/stats/leader`, `/v2/stats/store`.
+ * The routes `/v2/stats/self`, `/v2/stats/leader` and `/v2/stats/store`.
  */
 
 import type { FastifyInstance } from 'fastify'
@@ -11,7 +11,7 @@ import { FOR_OBSERVERS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 
 export async function statsRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
-  // As text, because etcd ends these without a line feed.
+  // The bodies are sent as strings, because etcd ends them without a line feed.
   app.addHook('onRequest', async (_, reply) => void reply.type(JSON_TYPE))
   app.get('/v2/stats/self', FOR_OBSERVERS, () => renderSelf(member.selfStats(), member.wallNowMs()))
   app.get('/v2/stats/leader', FOR_OBSERVERS, () => {
@@ -25,7 +25,7 @@ export async function statsRoutes(app: FastifyInstance, { member }: RouteContext
 function renderSelf(stats: SelfStats, wallMs: number): string {
   const leaderInfo = {
     leader: stats.leader,
-    uptime: duration(stats.leader === '' ? 0 : wallMs - stats.leaderSinceWallMs),
+    uptime: formatGoDuration(stats.leader === '' ? 0 : wallMs - stats.leaderSinceWallMs),
     startTime: stats.leader === '' ? '0001-01-01T00:00:00Z' : jsonTime(stats.leaderSinceWallMs),
   }
   return JSON.stringify({
@@ -48,15 +48,15 @@ function unlessZero(rate: number): number | undefined {
 }
 
 function renderLeader(id: string, followers: readonly FollowerStats[]): string {
-  const shown = followers.map(
+  const entries = followers.map(
     ({ id: follower, latency, fail, success }) =>
       `${jsonString(follower)}:${JSON.stringify({ latency, counts: { fail, success } })}`,
   )
-  return `{"leader":${jsonString(id)},"followers":{${shown.join(',')}}}`
+  return `{"leader":${jsonString(id)},"followers":{${entries.join(',')}}}`
 }
 
-/** As Go writes a duration of milliseconds: `1h2m3.5s`, `3m0.25s`, `1.5s`, `20ms`, `0s`. */
-function duration(ms: number): string {
+/** Formats milliseconds as a Go duration: `1h2m3.5s`, `3m0.25s`, `1.5s`, `20ms`, `0s`. */
+function formatGoDuration(ms: number): string {
   const whole = Math.max(0, Math.round(ms))
   if (whole === 0) return '0s'
   if (whole < 1000) return `${whole}ms`

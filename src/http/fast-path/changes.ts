@@ -1,12 +1,16 @@
-/** Renewals and streams of events, which are all that a fleet asks for. A malformed or forbidden one is declined, and its route says why. */
+/**
+ * Serves renewals and event streams on the fast path, since they are the only requests that a fleet of agents sends.
+ *
+ * A malformed or forbidden request is declined, and its fastify route then reports the error.
+ */
 import type { Permit } from '../access/permit.ts'
 import { ClusterCall } from '../changes/call.ts'
 import type { EventStreams } from '../changes/event-streams.ts'
 import { serveRenewal } from '../changes/renew.ts'
 import { EVENTS, type EventsQuery, RENEW, type RenewBody } from '../changes/schemas.ts'
-import type { PlainClient } from '../keys/client.ts'
-import { Refused } from '../keys/refused.ts'
-import { type Answer, errorPairs, successPairs } from '../keys/reply.ts'
+import type { FastPathClient } from '../keys/client.ts'
+import { KeyApiError } from '../keys/key-api-error.ts'
+import { type BufferedResponse, errorPairs, successPairs } from '../keys/responses.ts'
 import { parseBoundedJson } from '../request/bounded-json.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { Rejection } from '../routing/errors.ts'
@@ -15,10 +19,10 @@ import { parseQuery, validatorOf } from '../routing/validation.ts'
 const checkRenewal = validatorOf(RENEW.body, false)
 const checkEvents = validatorOf(EVENTS.querystring, true)
 
-export class PlainCall extends ClusterCall {
-  readonly #client: PlainClient
+export class FastPathCall extends ClusterCall {
+  readonly #client: FastPathClient
 
-  constructor(context: RouteContext, permit: Permit, client: PlainClient) {
+  constructor(context: RouteContext, permit: Permit, client: FastPathClient) {
     super(context, permit)
     this.#client = client
   }
@@ -38,15 +42,15 @@ export class PlainCall extends ClusterCall {
     if (checkEvents(query) !== true) return this.#client.decline()
     try {
       streams.start(this.permit, query as EventsQuery, (pairs) => this.#client.open(pairs))
-      this.context.clients.asked(this.#client.socket)
+      this.context.clients.recordRequest(this.#client.socket)
     } catch (error) {
       this.#refuse(error)
     }
   }
 
-  answerShort(index: number, making: Generator<'', string, void>): void {
+  respondShort(index: number, chunks: Generator<'', string, void>): void {
     const step = (): boolean => {
-      const { done = false, value: body } = making.next()
+      const { done = false, value: body } = chunks.next()
       if (done) this.#send({ status: 200, pairs: successPairs(this.member, index), body })
       return done || this.#client.socket.destroyed
     }
@@ -54,14 +58,14 @@ export class PlainCall extends ClusterCall {
   }
 
   #refuse(error: unknown): void {
-    if (error instanceof Rejection || (error instanceof Refused && error.status === 401)) this.#client.decline()
-    else if (error instanceof Refused)
+    if (error instanceof Rejection || (error instanceof KeyApiError && error.status === 401)) this.#client.decline()
+    else if (error instanceof KeyApiError)
       this.#send({ status: error.status, pairs: errorPairs(this.member, error.index), body: error.body })
     else this.#client.fail(error)
   }
 
-  #send(answer: Answer): void {
-    this.context.clients.asked(this.#client.socket)
-    this.#client.answer(answer)
+  #send(response: BufferedResponse): void {
+    this.context.clients.recordRequest(this.#client.socket)
+    this.#client.reply(response)
   }
 }

@@ -1,8 +1,8 @@
 /**
- * One connection of the fast path.
+ * One connection on the fast path. It handles one request at a time.
  *
- * Owns: one request after the other, and which way each takes. A plain one is served here. Another takes a detour through `node:http`. If it
- * is not certain where a request ends, `node:http` gets the connection for good. Leaves to others: what is plain (request), what is done (handler).
+ * A request that `request.ts` recognizes is served directly by `handler.ts`. Any other request takes a detour through `node:http`, after
+ * which the connection returns here. If it is unclear where a request ends, the connection is handed to `node:http` permanently.
  */
 
 import { AssertionError } from 'node:assert'
@@ -10,75 +10,81 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import type { Log } from '../../platform/logger.ts'
-import type { PlainClient } from '../keys/client.ts'
-import type { Answer, OpenAnswer } from '../keys/reply.ts'
+import type { FastPathClient } from '../keys/client.ts'
+import type { BufferedResponse, LongLivedResponse } from '../keys/responses.ts'
 import type { HttpLimits } from '../limits.ts'
 import { Detour } from './detour.ts'
 import { OpenResponse } from './open-response.ts'
 import type { Paced, Pacer } from './pacer.ts'
-import { PlainReader, type PlainRequest } from './request.ts'
-import { headText, type Rest, writeAnswer } from './wire.ts'
+import { FastPathParser, type FastPathRequest } from './request.ts'
+import { headText, type ResponseRemainder, writeResponse } from './write-response.ts'
 
-export type PlainHandler = (request: PlainRequest, client: PlainClient) => void
+export type FastPathHandler = (request: FastPathRequest, client: FastPathClient) => void
 
-export interface PlainConnectionsParts {
-  readonly serve: PlainHandler
-  readonly limits: Pick<HttpLimits, 'bodyBytesMax' | 'headBytesMax' | 'headMsMax' | 'slowLookMs' | 'stallMsMax'>
+export interface FastPathOptions {
+  readonly serve: FastPathHandler
+  readonly limits: Pick<
+    HttpLimits,
+    'bodyBytesMax' | 'headBytesMax' | 'headMsMax' | 'timeoutCheckIntervalMs' | 'stallMsMax'
+  >
   readonly log: Log
 }
 
 export interface ConnectionOwner {
-  readonly parts: PlainConnectionsParts
+  readonly parts: FastPathOptions
   readonly pacer: Pacer
   readonly isClosing: boolean
-  leave(connection: PlainConnection): void
+  remove(connection: FastPathConnection): void
 }
 
-/** The server of `node:http`. */
-export interface Successor {
-  /** Serves what comes on it, as on a new connection. */
+/** The `node:http` server, which handles everything that the fast path does not. */
+export interface FallbackServer {
+  /** Serves the requests on `detour` as if it were a new connection. */
   serve(detour: Duplex): void
-  /** Reads on, beginning with `packet`, which was read and not served. */
+  /** Takes over the socket permanently, starting with `packet`, which has been read but not served. */
   takeOver(socket: Socket, packet: Buffer): void
-  /** Nothing was heard since it was opened: ends it. */
-  tooSlow(socket: Socket): void
+  /** Ends a connection that has sent nothing since it was opened. */
+  timeOut(socket: Socket): void
 }
 
-/** After so many detours in a row a client has no use for the fast path, as one of Consul's API. It is spared their cost from then on. */
+/**
+ * After this many consecutive detours the connection stays with `node:http`. Such a client, for example one of Consul's API, only pays
+ * overhead for the fast path.
+ */
 const DETOURS_MAX = 256
 
-const FAILURE: Answer = {
+const INTERNAL_ERROR: BufferedResponse = {
   status: 500,
   pairs: ['Content-Type', 'application/json'],
   body: '{"message":"Internal Server Error"}',
 }
 
-export class PlainConnection implements PlainClient, Paced {
+export class FastPathConnection implements FastPathClient, Paced {
   readonly socket: Socket
   readonly #owner: ConnectionOwner
-  readonly #successor: Successor
-  readonly #reader = new PlainReader()
+  readonly #fallback: FallbackServer
+  readonly #parser = new FastPathParser()
   readonly #openedMs = performance.now()
   #isSilent = true
-  /** A request waits for its answer. */
+  /** Whether a request is in progress. */
   #isBusy = false
-  /** That request asked for the end of the connection. */
+  /** Whether the current request has `Connection: close`. */
   #isLast = false
-  /** Of that request, while it may be declined. */
+  /** The raw bytes of the current request, kept while it can still be declined. */
   #packet: Buffer | undefined
-  /** To that request, while it waits for its turn to be sent. */
-  #answer: Answer | undefined
+  /** The response to the current request, while it is queued in the pacer. */
+  #pendingResponse: BufferedResponse | undefined
   #open: OpenResponse | undefined
-  /** A packet that lacks the rest of its body. */
-  #begun: Buffer | undefined
-  /** Kept for other requests, until the next look. */
+  /** A request whose body has not fully arrived. */
+  #partialRequest: Buffer | undefined
+  /** Reused for further detours until the next `checkTimeouts`. */
   #detour: Detour | undefined
-  #detoursInRow = 0
+  #consecutiveDetours = 0
 
-  constructor(owner: ConnectionOwner, socket: Socket, successor: Successor) {
+  constructor(owner: ConnectionOwner, socket: Socket, fallback: FallbackServer) {
     this.#owner = owner
     this.socket = socket
-    this.#successor = successor
+    this.#fallback = fallback
     socket.on('data', this.#onData)
     socket.on('end', this.#onEnd)
     socket.on('drain', this.#onDrain)
@@ -87,40 +93,40 @@ export class PlainConnection implements PlainClient, Paced {
   }
 
   closeIfIdle(): void {
-    if (this.#begun !== undefined) this.#handOver(this.#begun)
+    if (this.#partialRequest !== undefined) this.#handOver(this.#partialRequest)
     else if (!this.#isBusy && !this.#isSilent) this.socket.destroy()
   }
 
-  /** Every few seconds. */
-  look(openedMsMin: number): void {
+  /** Called every few seconds. Releases an idle detour, and times out a connection that was opened by `openedMsMin` and has sent nothing. */
+  checkTimeouts(openedMsMin: number): void {
     if (this.#detour?.isInUse === false) {
       this.#detour.release()
       this.#detour = undefined
     }
-    // `node:http` knows for how long a body may take.
-    if (this.#begun !== undefined) this.#take(this.#begun)
+    // Pass a stalled request to `node:http`, which enforces the timeout for bodies.
+    if (this.#partialRequest !== undefined) this.#dispatch(this.#partialRequest)
     if (!this.#isSilent || this.#openedMs > openedMsMin) return
     this.#release()
-    this.#successor.tooSlow(this.socket)
+    this.#fallback.timeOut(this.socket)
   }
 
-  answer(answer: Answer): void {
+  reply(reply: BufferedResponse): void {
     this.#packet = undefined
-    this.#answer = answer
+    this.#pendingResponse = reply
     this.#owner.pacer.add(this)
   }
 
   proceed(): void {
-    const answer = this.#answer as Answer
-    this.#answer = undefined
+    const response = this.#pendingResponse as BufferedResponse
+    this.#pendingResponse = undefined
     try {
-      this.#send(answer)
+      this.#send(response)
     } catch (error) {
       this.fail(error)
     }
   }
 
-  open(pairs: Answer['pairs']): OpenAnswer {
+  open(pairs: BufferedResponse['pairs']): LongLivedResponse {
     this.#packet = undefined
     this.#open = new OpenResponse(this.socket, headText(200, pairs, this.#isLast), (rest) => this.#send(rest))
     this.#owner.pacer.add(this.#open)
@@ -129,51 +135,55 @@ export class PlainConnection implements PlainClient, Paced {
     return this.#open
   }
 
-  #send(answer: Answer | Rest): void {
+  #send(response: BufferedResponse | ResponseRemainder): void {
     this.#open = undefined
-    this.#detoursInRow = 0
+    this.#consecutiveDetours = 0
     this.#isBusy = false
     const { socket } = this
     if (socket.destroyed) return
-    this.#write(answer, this.#isLast || this.#owner.isClosing)
+    this.#write(response, this.#isLast || this.#owner.isClosing)
     if (this.#isLast || socket.readableEnded) this.#close()
     else if (this.#owner.isClosing) socket.end()
     else if (socket.isPaused()) this.#onDrain()
   }
 
-  decline(isForGood = false): void {
+  decline(isPermanent = false): void {
     const packet = this.#packet as Buffer
     this.#packet = undefined
     if (this.socket.destroyed) return
-    if (isForGood || this.#isLast) this.#handOver(packet)
-    else this.#route(packet, 0)
+    if (isPermanent || this.#isLast) this.#handOver(packet)
+    else this.#startDetour(packet, 0)
   }
 
   fail(error: unknown): void {
     if (error instanceof AssertionError) throw error
     this.#owner.parts.log.error({ err: error }, 'a request failed')
-    if (this.#isBusy && this.#open === undefined && !this.socket.destroyed) this.#write(FAILURE, true)
+    if (this.#isBusy && this.#open === undefined && !this.socket.destroyed) this.#write(INTERNAL_ERROR, true)
     this.socket.destroySoon()
   }
 
   readonly #onData = (packet: Buffer): void => {
     this.#isSilent = false
     if (this.#isLast) return
-    if (!this.#isBusy) this.#take(this.#begun === undefined ? packet : Buffer.concat([this.#begun, packet]))
+    if (!this.#isBusy)
+      this.#dispatch(this.#partialRequest === undefined ? packet : Buffer.concat([this.#partialRequest, packet]))
     else if (this.#detour?.isInUse === true) this.#detour.receive(packet)
     else if (this.#open !== undefined) this.#open.hold(packet)
-    // It waits in the socket, which then does not tell of the client's end before it.
+    // Put the packet back into the socket, which then does not emit 'end' until the packet has been read.
     else this.socket.pause().unshift(packet)
   }
 
   readonly #onEnd = (): void => {
     if (this.#detour?.isInUse === true) this.#detour.receive(null)
-    else if (this.#begun !== undefined) this.#handOver(this.#begun)
-    // A watch could wait for ever, and TCP does not tell whether its client is still there.
+    else if (this.#partialRequest !== undefined) this.#handOver(this.#partialRequest)
+    // A watch could wait forever, and TCP does not reveal whether its client is still there.
     else if (!this.#isBusy || this.#open !== undefined) this.#close()
   }
 
-  /** The client asks no more. Once the kernel has all of the answer, closing says all that a shutdown would. TLS has a last word. */
+  /**
+   * Closes the connection after the client's last request. Once the kernel has the whole response, a plain close is as good as a shutdown.
+   * TLS must still send its closing alert.
+   */
   #close(): void {
     const { socket } = this
     this.#open?.proceed()
@@ -181,34 +191,34 @@ export class PlainConnection implements PlainClient, Paced {
     else socket.destroySoon()
   }
 
-  /** Reads on, unless the client has to read first. */
+  /** Resumes reading, unless the write buffer is still full. */
   readonly #onDrain = (): void => {
     this.#open?.emit('drain')
     if (!this.#isBusy && !this.socket.writableNeedDrain) this.socket.resume()
   }
 
   readonly #onClose = (): void => {
-    this.#owner.leave(this)
+    this.#owner.remove(this)
     this.#detour?.destroy()
     this.#open?.emit('close')
   }
 
-  #take(packet: Buffer): void {
-    // Only once, or a body that comes byte by byte would be read again for each.
-    const mayWait = this.#begun === undefined
-    this.#begun = undefined
+  #dispatch(packet: Buffer): void {
+    // Wait for the rest of a body only once, or a body that arrives byte by byte would be parsed again for each byte.
+    const mayWait = this.#partialRequest === undefined
+    this.#partialRequest = undefined
     const { headBytesMax, bodyBytesMax } = this.#owner.parts.limits
-    const request = this.#owner.isClosing ? undefined : this.#reader.read(packet, headBytesMax)
+    const request = this.#owner.isClosing ? undefined : this.#parser.read(packet, headBytesMax)
     if (request === undefined) return this.#handOver(packet)
     if ('body' in request) return this.#serve(request, packet)
     const { kind, missingBytes, isLast } = request
     const fits = packet.length + missingBytes <= bodyBytesMax
-    if (kind === 'begun' && mayWait && fits) this.#begun = packet
+    if (kind === 'partial' && mayWait && fits) this.#partialRequest = packet
     else if (isLast) this.#handOver(packet)
-    else this.#route(packet, missingBytes)
+    else this.#startDetour(packet, missingBytes)
   }
 
-  #serve(request: PlainRequest, packet: Buffer): void {
+  #serve(request: FastPathRequest, packet: Buffer): void {
     this.#isBusy = true
     this.#isLast = request.isLast
     this.#packet = packet
@@ -219,35 +229,35 @@ export class PlainConnection implements PlainClient, Paced {
     }
   }
 
-  #route(packet: Buffer, missingBytes: number): void {
-    this.#detoursInRow += 1
-    if (this.#detoursInRow > DETOURS_MAX || this.socket.readableEnded || this.#detour?.destroyed === true)
+  #startDetour(packet: Buffer, missingBytes: number): void {
+    this.#consecutiveDetours += 1
+    if (this.#consecutiveDetours > DETOURS_MAX || this.socket.readableEnded || this.#detour?.destroyed === true)
       return this.#handOver(packet)
     this.#isBusy = true
     if (this.#detour === undefined) {
-      this.#detour = new Detour(this.socket, this.#onGivenBack)
-      this.#successor.serve(this.#detour)
+      this.#detour = new Detour(this.socket, this.#onDetourDone)
+      this.#fallback.serve(this.#detour)
     }
     this.#detour.begin(packet, missingBytes)
   }
 
-  readonly #onGivenBack = (): void => {
+  readonly #onDetourDone = (): void => {
     this.#isBusy = false
     this.#onDrain()
   }
 
-  #write(answer: Answer | Rest, isLast: boolean): void {
-    writeAnswer(this.socket, answer, isLast, this.#owner.parts.limits.stallMsMax)
+  #write(response: BufferedResponse | ResponseRemainder, isLast: boolean): void {
+    writeResponse(this.socket, response, isLast, this.#owner.parts.limits.stallMsMax)
   }
 
   #handOver(packet: Buffer): void {
     this.#release()
-    this.#successor.takeOver(this.socket, packet)
+    this.#fallback.takeOver(this.socket, packet)
   }
 
   #release(): void {
     const { socket } = this
-    this.#owner.leave(this)
+    this.#owner.remove(this)
     this.#detour?.release()
     socket.pause()
     socket.off('data', this.#onData)

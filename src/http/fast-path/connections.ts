@@ -1,44 +1,44 @@
 /**
- * Connections whose plain requests are served without `node:http`, at half the cost: no objects for request and response, no streams, no
- * events but the socket's own.
+ * The set of a server's fast-path connections, with their timeout checks and shutdown.
  *
- * Owns: all of them together: the look for slow clients, and the end. Leaves to others: one of them (connection), counting connections.
+ * The fast path serves common requests without `node:http`, at half the cost: it creates no request or response objects and no streams, and
+ * uses only the socket's own events.
  */
 import type { Socket } from 'node:net'
-import { type ConnectionOwner, PlainConnection, type PlainConnectionsParts, type Successor } from './connection.ts'
+import { type ConnectionOwner, type FallbackServer, FastPathConnection, type FastPathOptions } from './connection.ts'
 import { Pacer } from './pacer.ts'
 
-export class PlainConnections implements ConnectionOwner {
-  readonly parts: PlainConnectionsParts
+export class FastPathConnections implements ConnectionOwner {
+  readonly parts: FastPathOptions
   readonly pacer = new Pacer()
-  readonly #open = new Set<PlainConnection>()
-  readonly #look: NodeJS.Timeout
+  readonly #open = new Set<FastPathConnection>()
+  readonly #timeoutTimer: NodeJS.Timeout
   #isClosing = false
 
-  constructor(parts: PlainConnectionsParts) {
+  constructor(parts: FastPathOptions) {
     this.parts = parts
-    this.#look = setInterval(() => this.#lookForSlow(), parts.limits.slowLookMs)
-    this.#look.unref()
+    this.#timeoutTimer = setInterval(() => this.#checkTimeouts(), parts.limits.timeoutCheckIntervalMs)
+    this.#timeoutTimer.unref()
   }
 
-  /** Answers end their connections from now on. */
+  /** While true, each connection is closed after its next response. */
   get isClosing(): boolean {
     return this.#isClosing
   }
 
-  take(socket: Socket, successor: Successor): void {
-    this.pacer.accepted()
-    this.#open.add(new PlainConnection(this, socket, successor))
+  add(socket: Socket, fallback: FallbackServer): void {
+    this.pacer.onAccept()
+    this.#open.add(new FastPathConnection(this, socket, fallback))
   }
 
-  leave(connection: PlainConnection): void {
+  remove(connection: FastPathConnection): void {
     this.#open.delete(connection)
   }
 
-  /** Closes connections on which nothing is under way, and from now on each with its next answer. */
+  /** Closes the idle connections now, and the others after their next response. */
   closeIdle(): void {
     this.#isClosing = true
-    clearInterval(this.#look)
+    clearInterval(this.#timeoutTimer)
     for (const connection of this.#open) connection.closeIfIdle()
   }
 
@@ -46,8 +46,8 @@ export class PlainConnections implements ConnectionOwner {
     for (const { socket } of this.#open) socket.destroy()
   }
 
-  #lookForSlow(): void {
+  #checkTimeouts(): void {
     const openedMsMin = performance.now() - this.parts.limits.headMsMax
-    for (const connection of this.#open) connection.look(openedMsMin)
+    for (const connection of this.#open) connection.checkTimeouts(openedMsMin)
   }
 }

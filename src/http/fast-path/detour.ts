@@ -1,25 +1,26 @@
 /**
- * Takes single requests of a connection through `node:http`, and gives the connection back after each.
+ * Passes single requests of a fast-path connection through `node:http`, and returns the connection to the fast path after each.
  *
- * Owns: knowing that Node's parser stands between two requests. It does if it got exactly the bytes that the head announced, calls that
- * request complete, and has answered it. In every other case it keeps the connection, so the two readers never differ on where a request ends.
+ * The connection is returned only when Node's parser is certainly between two requests: it has received exactly the bytes that the headers
+ * announced, it reports the request as complete, and the response has been sent. Otherwise `node:http` keeps the connection, so the two
+ * parsers never disagree on where a request ends.
  */
 import type { ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { RelayedConnection } from '../connections/relayed-connection.ts'
 
 export class Detour extends RelayedConnection {
-  readonly #giveBack: () => void
-  /** Of the body. Negative: the connection will not be given back. */
+  readonly #onDone: () => void
+  /** The bytes of the body that have not arrived yet. Negative if the connection will not be returned. */
   #missingBytes = 0
   #response: ServerResponse | undefined
 
-  constructor(socket: Duplex, giveBack: () => void) {
+  constructor(socket: Duplex, onDone: () => void) {
     super(socket)
-    this.#giveBack = giveBack
+    this.#onDone = onDone
   }
 
-  /** Whether what the socket reads belongs here. */
+  /** Whether the socket's input currently goes to this detour. */
   get isInUse(): boolean {
     return this.isAttached
   }
@@ -33,7 +34,7 @@ export class Detour extends RelayedConnection {
 
   override receive(chunk: Buffer | null): void {
     if (chunk !== null && this.#missingBytes === 0 && this.#response?.writableEnded === true) {
-      // Over TLS a quick client asks again before Node.js has reported that the answer is sent.
+      // Over TLS, a fast client may send its next request before Node.js has reported that the response is sent.
       this.socket.pause().unshift(chunk)
       return
     }
@@ -41,20 +42,20 @@ export class Detour extends RelayedConnection {
     super.receive(chunk)
   }
 
-  /** For each request that `node:http` has read here. */
-  attend(response: ServerResponse): void {
+  /** Must be called for each request that `node:http` reads from this detour. */
+  trackResponse(response: ServerResponse): void {
     if (this.#response !== undefined) this.#missingBytes = -1
     if (this.#missingBytes < 0) return
     this.#response = response
-    response.on('close', this.#onAnswered)
+    response.on('close', this.#onResponseClosed)
   }
 
-  readonly #onAnswered = (): void => {
+  readonly #onResponseClosed = (): void => {
     const isBetweenRequests = this.#missingBytes === 0 && this.readableLength === 0 && this.#response?.req.complete
     this.#response = undefined
     if (isBetweenRequests === true && this.writable) {
       this.isAttached = false
-      this.#giveBack()
+      this.#onDone()
     } else {
       this.#missingBytes = -1
       this.socket.resume()

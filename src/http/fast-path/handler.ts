@@ -1,20 +1,27 @@
-/** Takes plain requests to the code behind their routes. One that needs the hooks of its route is declined, and goes there. */
+/**
+ * Dispatches fast-path requests to the same handlers that their routes use. A request that needs its route's hooks is declined, and goes
+ * through fastify instead.
+ */
 
 import type { EventStreams } from '../changes/event-streams.ts'
 import type { KeysHandler } from '../keys/handler.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { PlainCall } from './changes.ts'
-import type { PlainHandler } from './connection.ts'
+import { FastPathCall } from './changes.ts'
+import type { FastPathHandler } from './connection.ts'
 
-export function plainHandler(keys: KeysHandler, streams: EventStreams, context: RouteContext): PlainHandler {
+export function createFastPathHandler(
+  keys: KeysHandler,
+  streams: EventStreams,
+  context: RouteContext,
+): FastPathHandler {
   const { guard, limits } = context
   return (request, client) => {
-    const caller = guard.identifyAtOnce({ socket: client.socket, authorization: request.authorization })
+    const caller = guard.identifySync({ socket: client.socket, authorization: request.authorization })
     if (caller === undefined || request.body.length > limits.bodyBytesMax) client.decline()
     else if (request.kind === 'keys') keys.handle(request, guard.permit(caller), client)
     else if (request.kind === 'events')
-      new PlainCall(context, guard.permit(caller), client).serveEvents(streams, request.query)
+      new FastPathCall(context, guard.permit(caller), client).serveEvents(streams, request.query)
     else if (caller.rejection('writer') !== undefined) client.decline()
-    else void new PlainCall(context, guard.permit(caller), client).serveRenewal(request.body)
+    else void new FastPathCall(context, guard.permit(caller), client).serveRenewal(request.body)
   }
 }

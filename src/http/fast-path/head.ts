@@ -1,50 +1,52 @@
 /**
- * The headers of a request, as far as the fast path cares. Pure.
+ * Parses the request headers that the fast path needs, and accepts them only if they leave no doubt about where the request ends.
  *
- * Owns: which heads leave no doubt about where their request ends. A header that is not named here has no effect on a plain request.
+ * Headers that are not named here have no effect on a fast-path request.
  */
 import type { IncomingHttpHeaders } from 'node:http'
-import { isOfBrowser } from '../access/browsers.ts'
+import { isFromBrowser } from '../access/browsers.ts'
 import { bodyType } from '../request/media-type.ts'
 import { HOST } from '../request/protocol-checks.ts'
 
-export interface Head {
+export interface RequestHead {
   readonly text: string
-  /** Of the body. */
+  /** The length of the body. */
   readonly bytes: number
-  /** It says `Connection: close`. */
+  /** Whether the request has `Connection: close`. */
   readonly isLast: boolean
-  /** Empty where there is none. */
+  /** The `Authorization` header, or an empty string. */
   readonly authorization: string
-  /** Its route has to check where it comes from. */
-  readonly isOfBrowser: boolean
-  /** Its body is a form, or there is none. */
-  readonly suitsKeys: boolean
+  /** A browser's request must go through its route, which checks its origin. */
+  readonly isFromBrowser: boolean
+  readonly hasFormOrNoBody: boolean
 }
 
-/** More are left to `node:http`. */
+/** Requests with more headers are left to `node:http`. */
 const HEADERS_MAX = 64
 const HEADER = /^([\w-]+): ([ -~]*)$/
 const LENGTH = /^(?:0|[1-9][0-9]{0,8})$/
-/** Node's parser reads the last one as `Connection`. */
-const FRAMING = ['transfer-encoding', 'expect', 'proxy-connection']
-/** Without TLS, Java's client offers HTTP/2 with every request. Nobody here accepts, so HTTP/1.1 goes on. */
-const OFFER = { connection: 'upgrade, http2-settings', upgrade: 'h2c' } as const
+/** Headers that affect framing. Node's parser treats `Proxy-Connection` as `Connection`. */
+const FRAMING_HEADERS = ['transfer-encoding', 'expect', 'proxy-connection']
+/** Without TLS, Java's client offers an upgrade to HTTP/2 with every request. The offer is ignored, and HTTP/1.1 continues. */
+const H2C_UPGRADE = { connection: 'upgrade, http2-settings', upgrade: 'h2c' } as const
 
-/** @param text What follows the request line, with the empty line at its end. @returns undefined: only `node:http` can tell. */
-export function parseHead(text: string): Head | undefined {
+/**
+ * @param text The text after the request line, including the final empty line.
+ * @returns Undefined if the request must be left to `node:http`.
+ */
+export function parseHead(text: string): RequestHead | undefined {
   const headers = headersIn(text)
-  if (headers === undefined || FRAMING.some((name) => name in headers)) return undefined
+  if (headers === undefined || FRAMING_HEADERS.some((name) => name in headers)) return undefined
   const { host, upgrade, authorization = '', 'content-length': length = '0', 'content-type': type } = headers
   if (host === undefined || !HOST.test(host) || !LENGTH.test(length)) return undefined
   const connection = headers.connection?.toLowerCase() ?? 'keep-alive'
   const isLast = connection === 'close'
   const isUsual = upgrade === undefined && (isLast || connection === 'keep-alive')
-  if (!isUsual && !(connection === OFFER.connection && upgrade === OFFER.upgrade)) return undefined
+  if (!isUsual && !(connection === H2C_UPGRADE.connection && upgrade === H2C_UPGRADE.upgrade)) return undefined
   const bytes = Number(length)
   const body = bodyType(type ?? '')
-  const suitsKeys = body === 'form' || (body === 'other' && bytes === 0)
-  return { text, bytes, isLast, authorization, suitsKeys, isOfBrowser: isOfBrowser(headers) }
+  const hasFormOrNoBody = body === 'form' || (body === 'other' && bytes === 0)
+  return { text, bytes, isLast, authorization, hasFormOrNoBody, isFromBrowser: isFromBrowser(headers) }
 }
 
 function headersIn(text: string): IncomingHttpHeaders | undefined {
@@ -52,8 +54,8 @@ function headersIn(text: string): IncomingHttpHeaders | undefined {
   if (lines.length > HEADERS_MAX) return undefined
   const headers: IncomingHttpHeaders = Object.create(null)
   for (const line of lines) {
-    const [, spelled = '', value] = HEADER.exec(line) ?? []
-    const name = spelled.toLowerCase()
+    const [, rawName = '', value] = HEADER.exec(line) ?? []
+    const name = rawName.toLowerCase()
     if (value === undefined || name in headers) return undefined
     headers[name] = value.trim()
   }

@@ -1,24 +1,26 @@
-/** A long poll or a stream of the fast path. To the watches it looks like a response of `node:http`. */
+/** The response to a long poll or a stream on the fast path. It implements the part of a `node:http` response that watches use. */
 
 import { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
-import type { OpenAnswer } from '../keys/reply.ts'
+import type { LongLivedResponse } from '../keys/responses.ts'
 import type { Paced } from './pacer.ts'
-import { chunkOf, type Rest } from './wire.ts'
+import { chunkOf, type ResponseRemainder } from './write-response.ts'
 
-/** What a client may send behind its request before the member stops reading, and so no longer sees it leave. */
-const BEHIND_MAX = { packets: 64, bytes: 64 * 1024 } as const
+/** How much a client may send after its request before the member stops reading. From then on a disconnect goes unnoticed. */
+const PIPELINED_MAX = { packets: 64, bytes: 64 * 1024 } as const
 
-export class OpenResponse extends EventEmitter implements OpenAnswer, Paced {
+export class OpenResponse extends EventEmitter implements LongLivedResponse, Paced {
   writableEnded = false
   readonly socket: Socket
-  readonly #send: (rest: Rest) => void
-  /** It waits for its turn as any answer does. An event that comes first takes it along, and saves a write. */
+  readonly #send: (rest: ResponseRemainder) => void
+  /**
+   * The unsent status and headers. They are paced like any response, but an earlier event is sent together with them, which saves a write.
+   */
   #head: string
-  readonly #behind: Buffer[] = []
-  #behindBytes = 0
+  readonly #pipelined: Buffer[] = []
+  #pipelinedBytes = 0
 
-  constructor(socket: Socket, head: string, send: (rest: Rest) => void) {
+  constructor(socket: Socket, head: string, send: (rest: ResponseRemainder) => void) {
     super()
     this.#head = head
     this.socket = socket
@@ -41,17 +43,18 @@ export class OpenResponse extends EventEmitter implements OpenAnswer, Paced {
     return this.socket.writable && this.socket.write(this.#takeHead() + chunkOf(text))
   }
 
-  /** Keeps a packet until the answer has ended. */
+  /** Buffers a pipelined packet until the response has ended. */
   hold(packet: Buffer): void {
-    this.#behind.push(packet)
-    this.#behindBytes += packet.length
-    if (this.#behind.length >= BEHIND_MAX.packets || this.#behindBytes >= BEHIND_MAX.bytes) this.socket.pause()
+    this.#pipelined.push(packet)
+    this.#pipelinedBytes += packet.length
+    if (this.#pipelined.length >= PIPELINED_MAX.packets || this.#pipelinedBytes >= PIPELINED_MAX.bytes)
+      this.socket.pause()
   }
 
   end(body = ''): void {
     if (this.writableEnded || !this.socket.writable) return
     this.writableEnded = true
-    if (this.#behindBytes > 0) this.socket.pause().unshift(Buffer.concat(this.#behind))
+    if (this.#pipelinedBytes > 0) this.socket.pause().unshift(Buffer.concat(this.#pipelined))
     this.#send({ head: this.#takeHead(), body })
     this.emit('close')
   }

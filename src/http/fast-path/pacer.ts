@@ -1,34 +1,37 @@
 /**
- * Keeps each pass of the event loop short while many clients ask at once.
+ * Limits how many responses are sent in one event loop iteration, to keep iterations short under load.
  *
- * Owns: how many answers a pass sends, and the line of those that wait. Node.js accepts one connection in a pass, and hears of the disk
- * and of other members once in a pass. If a pass sent every answer that is ready, the last of 256 new clients would wait for a second.
+ * In each iteration, Node.js accepts only one connection and polls the disk and the peers only once. If an iteration sent every ready
+ * response, the last of 256 new clients would wait for a second.
  *
- * Sending is most of what a request costs. Requests themselves do not wait here.
+ * Only responses are queued, not requests, because sending is most of a request's cost.
  */
 
-/** Waiting answers that one pass sends. Too low: more system calls for each. Too high: commits and new clients wait. */
-const ANSWERS_MAX = 64
-/** The same in a pass that accepted a connection, since more may wait behind it. */
-const ACCEPTING_ANSWERS_MAX = 2
+/** The most queued responses sent per iteration. Too low: more system calls per response. Too high: commits and new clients wait. */
+const RESPONSES_MAX = 64
+/** The limit for an iteration that accepted a connection, since more connections may be waiting. */
+const RESPONSES_AFTER_ACCEPT_MAX = 2
 
 export interface Paced {
-  /** Its turn has come. */
+  /** Sends the response. Called by the pacer. */
   proceed(): void
 }
 
 export class Pacer {
-  /** In order of arrival. A connection has one request at a time, so `connectionsMax` bounds what is to be sent. */
+  /** In order of arrival. A connection has one request at a time, so `connectionsMax` bounds the queue. */
   readonly #waiting: Paced[] = []
   #isScheduled = false
   #hasAccepted = false
 
-  /** A connection was accepted in this pass. */
-  accepted(): void {
+  /** Records that a connection was accepted in this iteration. */
+  onAccept(): void {
     this.#hasAccepted = true
   }
 
-  /** Has `paced` proceed at the end of this pass, or of a later one. The first of a pass proceeds at once, so a lone client never waits. */
+  /**
+   * Queues `paced` for the end of this iteration or a later one. The first in each iteration proceeds immediately, so a lone client never
+   * waits.
+   */
   add(paced: Paced): void {
     const isFirst = !this.#isScheduled
     if (!isFirst) this.#waiting.push(paced)
@@ -43,7 +46,7 @@ export class Pacer {
   }
 
   readonly #serve = (): void => {
-    const slice = this.#waiting.splice(0, this.#hasAccepted ? ACCEPTING_ANSWERS_MAX : ANSWERS_MAX)
+    const slice = this.#waiting.splice(0, this.#hasAccepted ? RESPONSES_AFTER_ACCEPT_MAX : RESPONSES_MAX)
     this.#isScheduled = false
     this.#hasAccepted = false
     if (this.#waiting.length > 0) this.#schedule()

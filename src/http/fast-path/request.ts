@@ -1,40 +1,43 @@
 /**
- * Sorts the packet with which a request begins.
+ * Parses the first packet of a request, and decides whether the fast path can serve it.
  *
- * Owns: what clients of the key space and agents send all day: a known method, a clean target, the whole body and nothing behind it. Leaves to
- * `node:http` everything else. What is not recognised beyond doubt was not touched.
+ * It recognizes only the common requests of key clients and agents: a known method, a clean target, the whole body and nothing after it.
+ * Everything else is left untouched for `node:http`.
  */
 
 import { ownString } from '../../store/tree/path.ts'
 import type { KeysInput } from '../keys/handler.ts'
 import { SMALL_BYTES_MAX } from '../request/body.ts'
 import { keyIn, parseTarget } from '../request/target.ts'
-import { type Head, parseHead } from './head.ts'
+import { parseHead, type RequestHead } from './head.ts'
 
-export interface PlainRequest extends KeysInput, Pick<Head, 'authorization' | 'isLast'> {
+export interface FastPathRequest extends KeysInput, Pick<RequestHead, 'authorization' | 'isLast'> {
   readonly kind: 'keys' | 'renewal' | 'events'
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
 }
 
-/** A request of which the fast path knows where it ends. */
-export interface OtherRequest extends Pick<Head, 'isLast'> {
-  /** `begun`: it will be plain with the rest of its body, which Java and Python send in a packet of its own. */
-  readonly kind: 'begun' | 'routed'
+/** A request that the fast path cannot serve, or not yet, but whose length it knows. */
+export interface OtherRequest extends Pick<RequestHead, 'isLast'> {
+  /**
+   * `partial`: the fast path can serve it once the rest of the body arrives, which Java and Python send in a separate packet. `routed`: it
+   * must go through `node:http`.
+   */
+  readonly kind: 'partial' | 'routed'
   readonly missingBytes: number
 }
 
-/** Of a plain request, and of any head that is looked at. */
+/** The size limit of a fast-path request, and of any headers that are parsed here. */
 const REQUEST_BYTES_MAX = SMALL_BYTES_MAX + 4096
 
 const REQUEST_LINE = /^(GET|PUT|POST|DELETE|HEAD) (\/[!-~]*) HTTP\/1\.1\r\n/
 
 /** Reads the packets of one connection. */
-export class PlainReader {
-  /** The last one: a client's requests mostly differ in their targets and bodies only. */
-  #head: Head | undefined
+export class FastPathParser {
+  /** The previous request's headers, cached because a client's requests mostly differ only in target and body. */
+  #head: RequestHead | undefined
 
-  /** Undefined: the connection belongs to `node:http` from here on. */
-  read(packet: Buffer, headBytesMax = REQUEST_BYTES_MAX): PlainRequest | OtherRequest | undefined {
+  /** Returns undefined if the connection must be handed to `node:http` permanently. */
+  read(packet: Buffer, headBytesMax = REQUEST_BYTES_MAX): FastPathRequest | OtherRequest | undefined {
     const text = packet.toString('latin1', 0, REQUEST_BYTES_MAX)
     const line = REQUEST_LINE.exec(text)
     if (line === null) return undefined
@@ -44,28 +47,28 @@ export class PlainReader {
     if (head === undefined) return undefined
     const { bytes, isLast, authorization } = head
     const missingBytes = bodyAt + bytes - packet.length
-    const method = line[1] as PlainRequest['method'] | 'HEAD'
+    const method = line[1] as FastPathRequest['method'] | 'HEAD'
     if (missingBytes < 0 || (bytes > 0 && method !== 'PUT' && method !== 'POST')) return undefined
     const target = parseTarget(line[2] as string)
     if (target.kind !== 'path') return { kind: 'routed', missingBytes, isLast }
     const kind = kindOf(method, target.path)
-    const path = kind !== 'keys' ? '' : head.suitsKeys ? keyIn(target.path) : undefined
-    if (path === undefined || method === 'HEAD' || head.isOfBrowser || bodyAt + bytes > REQUEST_BYTES_MAX)
+    const path = kind !== 'keys' ? '' : head.hasFormOrNoBody ? keyIn(target.path) : undefined
+    if (path === undefined || method === 'HEAD' || head.isFromBrowser || bodyAt + bytes > REQUEST_BYTES_MAX)
       return { kind: 'routed', missingBytes, isLast }
-    if (missingBytes > 0) return { kind: 'begun', missingBytes, isLast }
+    if (missingBytes > 0) return { kind: 'partial', missingBytes, isLast }
     return { kind, method, path, query: target.query, body: text.slice(bodyAt), authorization, isLast }
   }
 
-  #headOf(text: string): Head | undefined {
+  #headOf(text: string): RequestHead | undefined {
     if (this.#head?.text === text) return this.#head
-    // What is kept of it must not keep the packet.
+    // Copy the text, so that the cached headers do not keep the whole packet in memory.
     const head = parseHead(ownString(text))
     if (head !== undefined) this.#head = head
     return head
   }
 }
 
-function kindOf(method: string, path: string): PlainRequest['kind'] {
+function kindOf(method: string, path: string): FastPathRequest['kind'] {
   if (method === 'POST' && path === '/muster/v1/renew') return 'renewal'
   return method === 'GET' && path === '/muster/v1/events' ? 'events' : 'keys'
 }

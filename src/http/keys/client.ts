@@ -1,23 +1,26 @@
-/** Where the answer to a request for keys goes. Types only. */
+/** The interfaces through which the keys handler responds, for fastify routes and for the fast path. */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Answer, OpenAnswer } from './reply.ts'
+import type { BufferedResponse, LongLivedResponse } from './responses.ts'
 
-interface Client {
+interface KeysClient {
   readonly socket: Socket
-  answer(answer: Answer): void
-  /** The code behind the request threw. */
+  reply(reply: BufferedResponse): void
+  /** Reports that the request's handler has thrown. */
   fail(error: unknown): void
 }
 
-export interface RoutedClient extends Client {
+export interface RoutedClient extends KeysClient {
   stream(write: (response: ServerResponse) => void): void
 }
 
-/** A client of the fast path, which sends no long body. */
-export interface PlainClient extends Client {
-  /** Sends the request to its route. Nothing may have been done for it. @param isForGood Its answer will have no end. */
-  decline(isForGood?: boolean): void
-  /** Sends the head of an answer that waits for events. */
-  open(pairs: Answer['pairs']): OpenAnswer
+/** A client on the fast path, which does not stream long response bodies. */
+export interface FastPathClient extends KeysClient {
+  /**
+   * Passes the request to its fastify route. It must not have had any effect yet.
+   * @param isPermanent Set if the response never ends, so that `node:http` keeps the connection.
+   */
+  decline(isPermanent?: boolean): void
+  /** Sends the status and headers of a response that waits for events. */
+  open(pairs: BufferedResponse['pairs']): LongLivedResponse
 }

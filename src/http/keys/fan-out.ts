@@ -1,39 +1,38 @@
 /**
- * Events on their way to the sockets of watchers.
+ * Delivers events to the sockets of v2 watchers, with batching and backpressure.
  *
- * Owns: rendering an event once with its chunk framing, gathering what comes for each stream into one write, spreading those writes over
- * passes of the loop, when a stream has room, closing those that do not drain. Leaves to others: who watches what (store), requests (watch).
+ * Each event is rendered once, with its chunk framing, into a log that all streams share. A stream tracks its own range of that log, so
+ * streams that saw the same events write the same bytes.
  *
- * All streams share one log. A stream notes which stretch of it is its own; streams that saw the same events write the same bytes.
- *
- * A round writes to every stream that waited when it began, in slices. A write to a socket costs nearly the same for one event as for ten. So
- * while events keep coming, the streams rest after a slice for as long as it took: other requests get the loop, and more events share a write.
+ * A round writes to every stream that had pending events when it began, in time slices. A socket write costs nearly the same for one event
+ * as for ten. So while events keep coming, each slice is followed by a pause of the same length: other requests can run, and more events
+ * share a write.
  */
 import type { ServerResponse } from 'node:http'
 import type { Event } from '../../store/events/event.ts'
 import { renderEvent } from './json.ts'
-import type { OpenAnswer } from './reply.ts'
+import type { LongLivedResponse } from './responses.ts'
 
-/** After so long a slice ends. A shorter one is followed by no rest. About a hundred streams take so long. */
+/** The length of a slice, enough for about a hundred streams. A shorter slice is not followed by a pause. */
 const SLICE_MS = 2
-/** The longest rest, however slow a write was. */
-const REST_MS_MAX = 10
-/** So much for one stream ends a rest: more would save little, and count against the stream's buffer. */
-const REST_BYTES_MAX = 16 * 1024
-/** If a stream has gathered so much and gets more, writers are outrunning the rounds. They then wait until the round is over. */
+/** The longest pause, however slow the slice was. */
+const PAUSE_MS_MAX = 10
+/** A pause ends when one stream has this much pending. More would save little, and would count against the stream's buffer. */
+const PAUSE_BYTES_MAX = 16 * 1024
+/** If a stream has this much pending and gets more, writers are outrunning the rounds. The round then runs to its end without yielding. */
 const SLICED_BYTES_MAX = 128 * 1024
 
 /** One stream whose headers have been sent. */
 export class StreamSink {
   readonly response: ServerResponse
-  /** Whether the answer is chunked: HTTP/1.0 has none of that. */
+  /** Whether the response uses chunked encoding, which HTTP/1.0 lacks. */
   readonly framed: boolean
-  /** The stretch of the log that is to be written, `from` to before `to`; none when equal. Owned by `FanOut`. */
+  /** The pending range of the log: from `from` up to but excluding `to`. Managed by `FanOut`. */
   from = 0
   to = 0
-  /** What came before that stretch and does not touch it. Owned by `FanOut`. */
+  /** Pending bytes from earlier ranges that are not contiguous with the current one. Managed by `FanOut`. */
   earlier: Buffer[] = []
-  /** Bytes of both. Owned by `FanOut`. */
+  /** The total pending bytes in the range and in `earlier`. Managed by `FanOut`. */
   bytes = 0
 
   constructor(response: ServerResponse) {
@@ -48,18 +47,18 @@ export class FanOut {
   readonly #stallMsMax: number
   #log: Buffer[] = []
   #events: Event[] = []
-  /** The place of the first event that the log still holds. Places count on for ever. */
+  /** The position of the oldest event in the log. Positions only ever increase. */
   #logFrom = 0
-  /** The streams of the present round, the next one last. */
+  /** The remaining streams of the current round, in reverse order. */
   #round: StreamSink[] = []
-  /** Where the log ended when that round began. */
+  /** The end position of the log when the current round began. */
   #roundFrom = 0
-  /** Those of the next round. */
+  /** The streams for the next round. */
   #dirty: StreamSink[] = []
-  #ended: { readonly response: OpenAnswer; readonly event: Event }[] = []
+  #finishedPolls: { readonly response: LongLivedResponse; readonly event: Event }[] = []
   #isOutrun = false
   #scheduled = false
-  #rest: NodeJS.Timeout | undefined
+  #pauseTimer: NodeJS.Timeout | undefined
 
   /** See `HttpLimits`: `streamBufferBytesMax`, `stallMsMax`. */
   constructor(bufferBytesMax: number, stallMsMax: number) {
@@ -67,55 +66,52 @@ export class FanOut {
     this.#stallMsMax = stallMsMax
   }
 
-  /**
-   * Takes an event for a stream. False: too much waits for that client already. A stream that is ready takes any event,
-   * however large.
-   */
+  /** Queues an event for a stream. Returns false if the stream's buffer is full. A stream that is ready accepts any event, however large. */
   stream(sink: StreamSink, event: Event): boolean {
     const { response } = sink
     const { socket } = response
     if (socket === null || !sink.framed) return this.#write(response, event)
     const waiting = sink.bytes + socket.writableLength
     if (waiting > this.#bufferBytesMax) return false
-    const position = this.#note(event)
+    const position = this.#append(event)
     const size = (this.#log[position - this.#logFrom] as Buffer).length
     if (waiting + size > this.#bufferBytesMax && waiting > socket.writableHighWaterMark) return false
     if (sink.bytes === 0) {
       this.#dirty.push(sink)
       sink.from = position
     } else if (sink.to !== position) {
-      sink.earlier.push(this.#stretch(sink.from, sink.to))
+      sink.earlier.push(this.#bytesInRange(sink.from, sink.to))
       sink.from = position
     }
     if (sink.bytes > SLICED_BYTES_MAX) this.#isOutrun = true
     sink.to = position + 1
     sink.bytes += size
-    if (sink.bytes > REST_BYTES_MAX) this.#schedule()
+    if (sink.bytes > PAUSE_BYTES_MAX) this.#schedule()
     return true
   }
 
   /**
-   * Undefined when a stream can take an event, else a promise for that moment. A client that reads too little for that to
-   * come within the time it has loses its connection.
+   * Returns undefined if the stream can accept an event now, otherwise a promise that resolves when it can. A client that does not drain
+   * its buffer within `stallMsMax` is disconnected.
    */
   ready(sink: StreamSink): Promise<void> | undefined {
     if (sink.bytes === 0) return untilDrained(sink, this.#stallMsMax)
-    // What was gathered goes to the socket in this pass, ahead of its turn; only then is it known whether the client reads.
+    // Flush the pending bytes in this iteration, ahead of the round. Only then is it known whether the client is reading.
     return new Promise((resolve) => {
       setImmediate(() => {
-        if (sink.bytes > 0) writeOut(sink, this.#stretch(sink.from, sink.to))
+        if (sink.bytes > 0) flushSink(sink, this.#bytesInRange(sink.from, sink.to))
         resolve(untilDrained(sink, this.#stallMsMax))
       })
     })
   }
 
   /** Ends a long poll with its event. */
-  finish(response: OpenAnswer, event: Event): void {
-    this.#ended.push({ response, event })
+  finish(response: LongLivedResponse, event: Event): void {
+    this.#finishedPolls.push({ response, event })
     this.#schedule()
   }
 
-  /** Takes an event for a stream that writes through its response, in the framing of that. False: as above. */
+  /** Writes an event through the response object, which adds its own framing. Returns false if the buffer is full. */
   #write(response: ServerResponse, event: Event): boolean {
     const waiting = response.writableLength
     const text = renderEvent(event)
@@ -128,14 +124,17 @@ export class FanOut {
     return this.#logFrom + this.#log.length
   }
 
-  /** Place of the event in the log. It lies behind the start of the round, because what lies before goes when the round ends. */
-  #note(event: Event): number {
+  /**
+   * Adds the event to the log if needed, and returns its position. The position is never before the start of the round, because earlier
+   * entries are dropped when the round ends.
+   */
+  #append(event: Event): number {
     if (this.#events.at(-1) === event && this.#logTo > this.#roundFrom) return this.#logTo - 1
     const buffer = (event.rendered as Buffer | undefined) ?? frame(event)
     event.rendered = buffer
     this.#events.push(event)
     this.#log.push(buffer)
-    if (this.#rest === undefined) this.#schedule()
+    if (this.#pauseTimer === undefined) this.#schedule()
     return this.#logTo - 1
   }
 
@@ -149,18 +148,18 @@ export class FanOut {
   }
 
   #slice(): void {
-    clearTimeout(this.#rest)
-    this.#rest = undefined
+    clearTimeout(this.#pauseTimer)
+    this.#pauseTimer = undefined
     this.#endPolls(performance.now() + SLICE_MS)
     const beganMs = performance.now()
     this.#writeStreams(this.#isOutrun ? Number.POSITIVE_INFINITY : beganMs + SLICE_MS)
     this.#isOutrun = false
     const tookMs = performance.now() - beganMs
-    // A lone event gains nothing by a rest within its round.
-    const isLone = this.#round.length > 0 && this.#logTo === this.#roundFrom
-    if (tookMs >= SLICE_MS && !isLone && this.#ended.length === 0) {
-      this.#rest = setTimeout(() => this.#slice(), Math.min(tookMs, REST_MS_MAX))
-    } else if (this.#round.length + this.#log.length + this.#ended.length > 0) {
+    // If no further event has arrived during this round, a pause would batch nothing.
+    const isSingleEvent = this.#round.length > 0 && this.#logTo === this.#roundFrom
+    if (tookMs >= SLICE_MS && !isSingleEvent && this.#finishedPolls.length === 0) {
+      this.#pauseTimer = setTimeout(() => this.#slice(), Math.min(tookMs, PAUSE_MS_MAX))
+    } else if (this.#round.length + this.#log.length + this.#finishedPolls.length > 0) {
       this.#schedule()
     }
   }
@@ -179,46 +178,46 @@ export class FanOut {
       if (bytes === undefined || sink.from !== from || sink.to !== to) {
         from = sink.from
         to = sink.to
-        bytes = this.#stretch(from, to)
+        bytes = this.#bytesInRange(from, to)
       }
-      writeOut(sink, bytes)
+      flushSink(sink, bytes)
       if (performance.now() >= untilMs) break
     }
-    if (this.#round.length === 0) this.#forgetUpTo(this.#roundFrom)
+    if (this.#round.length === 0) this.#trimLog(this.#roundFrom)
   }
 
-  #forgetUpTo(place: number): void {
-    const count = place - this.#logFrom
-    // The history keeps events for a long time; their bytes are wanted now and hardly ever again.
+  #trimLog(position: number): void {
+    const count = position - this.#logFrom
+    // The history keeps events for a long time, but their rendered bytes are hardly ever needed again.
     for (const event of this.#events.splice(0, count)) event.rendered = undefined
     this.#log.splice(0, count)
-    this.#logFrom = place
+    this.#logFrom = position
   }
 
   #endPolls(untilMs: number): void {
     let text = ''
-    let shown: Event | undefined
+    let rendered: Event | undefined
     let count = 0
-    for (const { response, event } of this.#ended) {
-      if (event !== shown) {
+    for (const { response, event } of this.#finishedPolls) {
+      if (event !== rendered) {
         text = renderEvent(event)
-        shown = event
+        rendered = event
       }
       response.end(text)
       count += 1
       if (performance.now() >= untilMs) break
     }
-    this.#ended.splice(0, count)
+    this.#finishedPolls.splice(0, count)
   }
 
-  #stretch(from: number, to: number): Buffer {
+  #bytesInRange(from: number, to: number): Buffer {
     const first = from - this.#logFrom
     return to - from === 1 ? (this.#log[first] as Buffer) : Buffer.concat(this.#log.slice(first, first + to - from))
   }
 }
 
-/** Hands all that a stream has gathered to its socket. `bytes` are those of its stretch. */
-function writeOut(sink: StreamSink, bytes: Buffer): void {
+/** Writes all of a stream's pending data to its socket. `bytes` holds its current range of the log. */
+function flushSink(sink: StreamSink, bytes: Buffer): void {
   const { socket } = sink.response
   if (socket !== null && !socket.destroyed) {
     for (const earlier of sink.earlier) socket.write(earlier)
@@ -233,7 +232,7 @@ function frame(event: Event): Buffer {
   return Buffer.from(`${Buffer.byteLength(text).toString(16)}\r\n${text}\r\n`)
 }
 
-/** Undefined when next to nothing waits for the client, else a promise for when nothing does, or its connection closed. */
+/** Returns undefined if the write buffer has capacity, otherwise a promise that resolves when it has drained or the connection has closed. */
 function untilDrained({ response, framed }: StreamSink, stallMsMax: number): Promise<void> | undefined {
   const { socket } = response
   const channel = framed && socket !== null ? socket : response

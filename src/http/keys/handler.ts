@@ -1,7 +1,8 @@
 /**
- * Carries out a request to `/v2/keys`, whether it came through its route or through the fast path.
+ * Handles a request to `/v2/keys`, from either its fastify route or the fast path.
  *
- * Errors come in etcd's order: the parameters, the login, the store. This is the hot path, so only a denial makes a promise.
+ * Errors are checked in etcd's order: parameters, then authentication, then the store. This is the hot path, so only a denial creates a
+ * promise.
  */
 
 import { ERRORS } from '../../api.ts'
@@ -9,46 +10,46 @@ import type { KeyAccessRequest } from '../../auth/access.ts'
 import type { CommandFailure } from '../../store/commands/outcome.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { cleanPath } from '../../store/tree/path.ts'
-import type { Denial, Permit } from '../access/permit.ts'
+import type { AccessDenial, Permit } from '../access/permit.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
-import type { Refusal, WriteAnswer } from '../ports.ts'
+import type { ClusterRefusal, ClusterWriteResult } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
-import type { PlainClient, RoutedClient } from './client.ts'
-import { isShort, renderErrorInPieces, renderEvent, renderEventInPieces, renderFileInPieces } from './json.ts'
-import { exceededKeyLimit, withinValueLimit } from './key-limits.ts'
+import type { Chunks } from './chunks.ts'
+import { sendChunks } from './chunks.ts'
+import type { FastPathClient, RoutedClient } from './client.ts'
+import { isShort, renderErrorInChunks, renderEvent, renderEventInChunks, renderFileInChunks } from './json.ts'
+import { applyValueLimit, exceededKeyLimit } from './key-limits.ts'
 import { isSmallListing, sendListing } from './listing.ts'
 import type { KeysMethod, ReadRequest, WatchKeyRequest, WriteRequest } from './parse.ts'
 import { parseKeysRequest } from './parse.ts'
-import type { Pieces } from './pieces.ts'
-import { sendPieces } from './pieces.ts'
-import type { Answer, OpenAnswer } from './reply.ts'
+import type { BufferedResponse, LongLivedResponse } from './responses.ts'
 import {
-  deniedAnswer,
-  errorAnswer,
+  deniedResponse,
   errorPairs,
-  eventAnswer,
-  fileAnswer,
-  overloadAnswer,
-  refusedAnswer,
+  errorResponse,
+  eventResponse,
+  failureResponse,
+  fileResponse,
+  overloadResponse,
   successPairs,
-} from './reply.ts'
+} from './responses.ts'
 import { TinyListings, tinyNodes } from './tiny-listings.ts'
 import { Watches } from './watch.ts'
 
 export interface KeysInput {
   readonly method: KeysMethod
-  /** What follows `/v2/keys`, decoded and clean: empty, or begins with `/`; one trailing slash may be there. */
+  /** The decoded, cleaned path after `/v2/keys`. It is empty or begins with `/`, and may have one trailing slash. */
   readonly path: string
-  /** Raw, without `?`. */
+  /** The raw query string, without `?`. */
   readonly query: string
-  /** A form as Latin-1 text; empty where there is none. */
+  /** The form as Latin-1 text, or an empty string. */
   readonly body: string
 }
 
-interface Exchange<C = RoutedClient | PlainClient> {
+interface KeysExchange<C = RoutedClient | FastPathClient> {
   readonly client: C
   readonly permit: Permit
-  /** As the metrics name it. */
+  /** The method label for metrics. */
   readonly method: string
   readonly startMs: number
 }
@@ -63,26 +64,26 @@ export class KeysHandler {
 
   constructor(context: RouteContext) {
     this.#context = context
-    this.watches = new Watches(context.member, context.limits, context.share('watchersMax'))
-    this.#listings = context.share('listingsMax')
+    this.watches = new Watches(context.member, context.limits, context.createLimit('watchersMax'))
+    this.#listings = context.createLimit('listingsMax')
     this.#tiny = new TinyListings(context.limits.keptBytesMax)
   }
 
-  handle({ method, path, query, body }: KeysInput, permit: Permit, client: RoutedClient | PlainClient): void {
+  handle({ method, path, query, body }: KeysInput, permit: Permit, client: RoutedClient | FastPathClient): void {
     const { member, limits } = this.#context
     const exchange = { client, permit, method, startMs: performance.now() }
     const request =
       exceededKeyLimit(method, path, limits) ??
-      withinValueLimit(parseKeysRequest(method, path === '' ? '/' : cleanPath(path), query, body, member), limits)
-    if (request.kind === 'invalid') return this.#finish(exchange, errorAnswer(member, request.code, request.cause))
-    const question = { key: path, write: method !== 'GET' && method !== 'HEAD', recursive: request.recursive }
-    if (permit.require((caller) => caller.may(question))) this.#serve(exchange, request)
-    // Only the route knows whether a user asks why.
+      applyValueLimit(parseKeysRequest(method, path === '' ? '/' : cleanPath(path), query, body, member), limits)
+    if (request.kind === 'invalid') return this.#finish(exchange, errorResponse(member, request.code, request.cause))
+    const access = { key: path, write: method !== 'GET' && method !== 'HEAD', recursive: request.recursive }
+    if (permit.require((caller) => caller.may(access))) this.#serve(exchange, request)
+    // Only the route can see whether the request has `X-Muster-Login: explain`.
     else if ('decline' in client && permit.caller.identity !== 'guest') client.decline()
-    else this.#reconsider(exchange, request, question).catch((error) => client.fail(error))
+    else this.#retryAfterCatchUp(exchange, request, access).catch((error) => client.fail(error))
   }
 
-  #serve(exchange: Exchange, request: ValidRequest): void {
+  #serve(exchange: KeysExchange, request: ValidRequest): void {
     const { client, permit, startMs } = exchange
     if (request.kind === 'watch') this.#watch(exchange, request)
     else if ('decline' in client && this.#willStream(request)) client.decline()
@@ -91,15 +92,15 @@ export class KeysHandler {
     else this.#read(exchange, request)
   }
 
-  async #reconsider(exchange: Exchange, request: ValidRequest, question: KeyAccessRequest): Promise<void> {
+  async #retryAfterCatchUp(exchange: KeysExchange, request: ValidRequest, access: KeyAccessRequest): Promise<void> {
     const { guard, member } = this.#context
-    const permit = guard.permit(await guard.reconsider(exchange.permit.caller))
-    if (!permit.require((caller) => caller.may(question)))
-      this.#finish(exchange, deniedAnswer(member, permit.caller, question))
+    const permit = guard.permit(await guard.reidentifyAfterCatchUp(exchange.permit.caller))
+    if (!permit.require((caller) => caller.may(access)))
+      this.#finish(exchange, deniedResponse(member, permit.caller, access))
     else if (!exchange.client.socket.destroyed) this.#serve({ ...exchange, permit }, request)
   }
 
-  /** Long values go in pieces, also where an answer shows what was there before. */
+  /** Whether the response would be sent in chunks: a larger listing or a long value, including a long previous value. */
   #willStream(request: ReadRequest | WriteRequest): boolean {
     // Without quorum, `#read` can decline just as early. That saves a second lookup.
     if (request.kind === 'read' && !request.quorum) return false
@@ -108,71 +109,72 @@ export class KeysHandler {
     return found.dir ? request.kind === 'read' && !tinyNodes(found, request.recursive) : !isShort(found.value)
   }
 
-  #watch({ client, permit }: Exchange, request: WatchKeyRequest): void {
+  #watch({ client, permit }: KeysExchange, request: WatchKeyRequest): void {
     const { meter, clients, guard, closing } = this.#context
     if ('decline' in client && (request.stream || closing.aborted)) return client.decline(true)
     meter.watches.inc()
-    const track = (open: OpenAnswer): (() => boolean) => guard.streams.track(open, permit)
+    const track = (open: LongLivedResponse): (() => boolean) => guard.streams.track(open, permit)
     if ('decline' in client) {
-      clients.asked(client.socket)
+      clients.recordRequest(client.socket)
       return this.watches.poll(client, request, track)
     }
     client.stream((response) => {
-      // One whose login was checked while the server began to close comes too late to be told to end.
+      // If the server began to close while this request was being authenticated, nothing else would end the watch.
       if (closing.aborted) response.destroy()
       else this.watches.start(response, request, track(response))
     })
   }
 
-  /** @param hasTurn Whether this is its slice, in which a large listing may begin. */
-  #read(exchange: Exchange, request: ReadRequest, hasTurn = false): void {
+  /** @param isScheduled Whether this call runs in its own time slice, in which a large listing may start. */
+  #read(exchange: KeysExchange, request: ReadRequest, isScheduled = false): void {
     const { member } = this.#context
     const { store } = member
     const { client } = exchange
     const found = store.tree.get(request.path)
     if ('ok' in found) {
       store.countGet(false)
-      return this.#finish(exchange, refusedAnswer(member, found))
+      return this.#finish(exchange, failureResponse(member, found))
     }
-    const whole = found.dir ? this.#tinyAnswer(found, request) : fileAnswer(member, found)
-    if (whole !== undefined) this.#finish(exchange, whole)
+    const buffered = found.dir ? this.#tinyListingResponse(found, request) : fileResponse(member, found)
+    if (buffered !== undefined) this.#finish(exchange, buffered)
     else if ('decline' in client) return client.decline()
-    else if (found.dir) return this.#list({ ...exchange, client }, request, found, hasTurn)
+    else if (found.dir) return this.#list({ ...exchange, client }, request, found, isScheduled)
     else {
-      const pieces = renderFileInPieces(found, member.clockNowMs())
-      this.#sendLong({ ...exchange, client }, 200, successPairs(member, store.storeIndex), pieces)
+      const chunks = renderFileInChunks(found, member.clockNowMs())
+      this.#sendLong({ ...exchange, client }, 200, successPairs(member, store.storeIndex), chunks)
     }
     store.countGet(true)
   }
 
-  #tinyAnswer(directory: Node, request: ReadRequest): Answer | undefined {
+  #tinyListingResponse(directory: Node, request: ReadRequest): BufferedResponse | undefined {
     const { member } = this.#context
     const body = this.#tiny.textOf(directory, request, member.clockNowMs())
     return body === undefined ? undefined : { status: 200, pairs: successPairs(member, member.store.storeIndex), body }
   }
 
-  #list(exchange: Exchange<RoutedClient>, request: ReadRequest, directory: Node, hasTurn: boolean): void {
+  #list(exchange: KeysExchange<RoutedClient>, request: ReadRequest, directory: Node, isScheduled: boolean): void {
     const { member, slices, limits } = this.#context
     const { recursive, sorted } = request
-    if (!this.#listings.take(exchange.client.socket))
-      return this.#finish(exchange, overloadAnswer(member, 'listingsMax'))
-    if (!hasTurn && !isSmallListing(directory, recursive)) return slices.add(() => this.#readInTurn(exchange, request))
+    if (!this.#listings.tryAcquire(exchange.client.socket))
+      return this.#finish(exchange, overloadResponse(member, 'listingsMax'))
+    if (!isScheduled && !isSmallListing(directory, recursive))
+      return slices.add(() => this.#readScheduled(exchange, request))
     member.store.countGet(true)
     const pairs = successPairs(member, member.store.storeIndex)
     const listing = { directory, recursive, sorted, clockMs: member.clockNowMs(), pairs }
     exchange.client.stream((response) => {
       sendListing(response, listing, slices, limits.stallMsMax, () => {
-        this.#listings.give(exchange.client.socket)
+        this.#listings.release(exchange.client.socket)
         if (!response.destroyed) this.#count(exchange, 200)
       })
     })
   }
 
-  #readInTurn(exchange: Exchange, request: ReadRequest): true {
-    this.#listings.give(exchange.client.socket)
+  #readScheduled(exchange: KeysExchange, request: ReadRequest): true {
+    this.#listings.release(exchange.client.socket)
     exchange.permit.revalidate((denial) => {
       try {
-        if (denial !== undefined) this.#finish(exchange, refusedAnswer(this.#context.member, denial))
+        if (denial !== undefined) this.#finish(exchange, failureResponse(this.#context.member, denial))
         else if (!exchange.client.socket.destroyed) this.#read(exchange, request, true)
       } catch (error) {
         exchange.client.fail(error)
@@ -181,88 +183,100 @@ export class KeysHandler {
     return true
   }
 
-  #readWithQuorum(exchange: Exchange, request: ReadRequest): void {
+  #readWithQuorum(exchange: KeysExchange, request: ReadRequest): void {
     const { member } = this.#context
-    this.#inFlight<Refusal | Denial | undefined>(
+    this.#inFlight<ClusterRefusal | AccessDenial | undefined>(
       exchange,
       (done) => exchange.permit.quorumRead(done),
       (refusal) =>
-        refusal === undefined ? this.#read(exchange, request) : this.#finish(exchange, refusedAnswer(member, refusal)),
+        refusal === undefined
+          ? this.#read(exchange, request)
+          : this.#finish(exchange, failureResponse(member, refusal)),
     )
   }
 
-  #write(exchange: Exchange, { command, noValueOnSuccess }: WriteRequest): void {
-    this.#inFlight<WriteAnswer | Denial>(
+  #write(exchange: KeysExchange, { command, noValueOnSuccess }: WriteRequest): void {
+    this.#inFlight<ClusterWriteResult | AccessDenial>(
       exchange,
       (done) => exchange.permit.write(command, done),
-      (outcome) => this.#answerWrite(exchange, outcome, noValueOnSuccess),
+      (outcome) => this.#respondToWrite(exchange, outcome, noValueOnSuccess),
     )
   }
 
-  #answerWrite(exchange: Exchange, outcome: WriteAnswer | Denial, hasNoValue: boolean): void {
+  #respondToWrite(exchange: KeysExchange, outcome: ClusterWriteResult | AccessDenial, hasNoValue: boolean): void {
     const { member, meter } = this.#context
     const { client } = exchange
     if (!outcome.ok) {
       if ('condition' in outcome) meter.failedProposals.inc()
       const isLong = 'cause' in outcome && !isShort(outcome.cause)
       if (isLong && 'stream' in client) return this.#sendLongFailure({ ...exchange, client }, outcome)
-      return this.#finish(exchange, refusedAnswer(member, outcome))
+      return this.#finish(exchange, failureResponse(member, outcome))
     }
     const { event } = outcome
     const status = event.created ? 201 : 200
-    const whole = eventAnswer(member, event, hasNoValue)
-    if (whole !== undefined) this.#finish(exchange, whole)
+    const buffered = eventResponse(member, event, hasNoValue)
+    if (buffered !== undefined) this.#finish(exchange, buffered)
     else if ('stream' in client)
-      this.#sendLong({ ...exchange, client }, status, successPairs(member, event.index), renderEventInPieces(event))
-    // Somebody has made the old value a long one since this write was taken. It is too late to decline.
+      this.#sendLong({ ...exchange, client }, status, successPairs(member, event.index), renderEventInChunks(event))
+    // Another write made the previous value long after this one was accepted. It is too late to decline the request.
     else this.#finish(exchange, { status, pairs: successPairs(member, event.index), body: renderEvent(event) })
   }
 
-  /** Holds a place among the requests that wait for the cluster. */
-  #inFlight<T>(exchange: Exchange, begin: (done: (result: T) => void) => void, then: (result: T) => void): void {
+  /** Runs an operation that waits for the cluster, and counts it against `inFlightMax`. */
+  #inFlight<T>(
+    exchange: KeysExchange,
+    begin: (done: (result: T) => void) => void,
+    onResult: (result: T) => void,
+  ): void {
     const { inFlight, member } = this.#context
-    if (!inFlight.take(exchange.client.socket)) return this.#finish(exchange, overloadAnswer(member, 'inFlightMax'))
+    if (!inFlight.tryAcquire(exchange.client.socket))
+      return this.#finish(exchange, overloadResponse(member, 'inFlightMax'))
     try {
       begin((result) => {
-        inFlight.give(exchange.client.socket)
+        inFlight.release(exchange.client.socket)
         try {
-          then(result)
+          onResult(result)
         } catch (error) {
           exchange.client.fail(error)
           this.#count(exchange, 500)
         }
       })
     } catch (error) {
-      // The member has not taken it, so no result will come.
-      inFlight.give(exchange.client.socket)
+      // The member has not accepted the operation, so the callback will never run.
+      inFlight.release(exchange.client.socket)
       throw error
     }
   }
 
-  #sendLongFailure(exchange: Exchange<RoutedClient>, { code, cause, storeIndex }: CommandFailure): void {
+  #sendLongFailure(exchange: KeysExchange<RoutedClient>, { code, cause, storeIndex }: CommandFailure): void {
     const { status, message } = ERRORS[code]
     const pairs = errorPairs(this.#context.member, storeIndex)
-    this.#sendLong(exchange, status, pairs, renderErrorInPieces(code, message, cause, storeIndex))
+    this.#sendLong(exchange, status, pairs, renderErrorInChunks(code, message, cause, storeIndex))
   }
 
-  #sendLong(exchange: Exchange<RoutedClient>, status: number, pairs: Answer['pairs'], pieces: Pieces): void {
+  #sendLong(
+    exchange: KeysExchange<RoutedClient>,
+    status: number,
+    pairs: BufferedResponse['pairs'],
+    chunks: Chunks,
+  ): void {
     const { large, slices, limits } = this.#context
     const options = { status, pairs, slices, stallMsMax: limits.stallMsMax, isSmall: true }
     exchange.client.stream((response) => {
-      large.decided(response)
-      sendPieces(response, pieces, options, () => {})
+      large.release(response)
+      sendChunks(response, chunks, options, () => {})
     })
     this.#count(exchange, status)
   }
 
-  #finish(exchange: Exchange, answer: Answer): void {
-    // Other requests are counted on their way to a route.
-    if ('decline' in exchange.client) this.#context.clients.asked(exchange.client.socket)
-    exchange.client.answer(answer)
-    this.#count(exchange, answer.status)
+  #finish(exchange: KeysExchange, response: BufferedResponse): void {
+    // Requests that go through fastify have already been counted.
+    if ('decline' in exchange.client) this.#context.clients.recordRequest(exchange.client.socket)
+    exchange.client.reply(response)
+    this.#count(exchange, response.status)
   }
 
-  #count({ method, startMs }: Exchange, status: number): void {
+  #count({ method, startMs }: KeysExchange, status: number): void {
     if (status < 400) this.#context.meter.succeeded(method, performance.now() - startMs)
     else this.#context.meter.failed(method, status)
   }

@@ -1,20 +1,19 @@
 /**
- * Nodes and events as JSON, exactly as clients of the v2 API have always read it.
+ * Renders nodes and events as JSON exactly as etcd's v2 API does, with the same field order, omissions, escapes and dates.
  *
- * Owns: field order, what is left out, escapes, dates. Leaves to others: headers and status.
- * Written by hand because it is most of what a GET costs: no object is built, and text without specials is not touched.
+ * It is written by hand because it is most of the cost of a GET: no objects are built, and text without special characters is not copied.
  */
 import type { Event } from '../../store/events/event.ts'
 import { type Node, type NodeView, ttlSeconds, visibleModifiedIndex } from '../../store/tree/node.ts'
-import type { Pieces } from './pieces.ts'
+import type { Chunks } from './chunks.ts'
 
-/** What Go's encoder escapes. U+FFFD is here because it stands for a byte that was no UTF-8. */
+/** The characters that Go's encoder escapes. U+FFFD is included because it replaces a byte that was not valid UTF-8. */
 const SPECIAL = /["\\<>&\x00-\x1f\u2028\u2029\ufffd]/
 const SPECIALS = /["\\<>&\x00-\x1f\u2028\u2029\ufffd]/g
 
-/** From this length on JSON.stringify is faster than a pattern, up to eight times, because it looks at many characters at once. */
+/** From this length on, JSON.stringify is up to eight times faster than a regular expression, because it scans many characters at once. */
 const NATIVE_CHARS_MIN = 200
-/** Go writes these in another way than JSON.stringify does. */
+/** The characters that Go escapes differently from JSON.stringify. */
 const UNLIKE_NATIVE = ['<', '>', '&', '\b', '\f', '\u2028', '\u2029', '\ufffd']
 
 /** A JSON string, quotes included. */
@@ -40,7 +39,7 @@ function escapeSpecial(char: string): string {
   }
 }
 
-/** Seconds whose dates are remembered. Then all are forgotten. */
+/** The most seconds whose formatted dates are cached. The cache is cleared when it is full. */
 const DATES_MAX = 4096
 /** Formatting a date costs more than all the rest of a node. */
 const dates = new Map<number, string>()
@@ -59,7 +58,7 @@ export function jsonTime(wallMs: number): string {
   return date + FRACTIONS[wholeMs - second * 1000]
 }
 
-/** Everything of a node before its children: an object without its closing brace, at least `{`. */
+/** Renders the part of a node before its children: an object without its closing brace, at least `{`. */
 function openNode(
   key: string,
   value: string | undefined,
@@ -77,7 +76,7 @@ function openNode(
   return text
 }
 
-/** Everything of a node after its children. */
+/** Renders the part of a node after its children. */
 function closeNode(modifiedIndex: number, createdIndex: number): string {
   return createdIndex === 0 ? '}' : `,"modifiedIndex":${modifiedIndex},"createdIndex":${createdIndex}}`
 }
@@ -99,32 +98,32 @@ export function openTreeNode(node: Node, clockMs: number): string {
   return openNode(node.key, node.value, node.dir, node.expirationMs, seconds)
 }
 
-/** The answer to a write, or what a watcher gets; the final line feed included. */
+/** Renders the response to a write or a watch, including the final line feed. */
 export function renderEvent(event: Event): string {
   const prev = event.prevNode === undefined ? '' : `,"prevNode":${renderView(event.prevNode)}`
   return `{"action":"${event.action}","node":${renderView(event.node)}${prev}}\n`
 }
 
-/** Characters of a value that are escaped in one go. */
-const VALUE_PIECE_CHARS = 64 * 1024
+/** How many characters of a value are escaped in one chunk. */
+const VALUE_CHUNK_CHARS = 64 * 1024
 
-/** Whether a value is escaped and sent in one go. */
+/** Whether a value fits into one chunk. */
 export function isShort(value: string | undefined): boolean {
-  return value === undefined || value.length <= VALUE_PIECE_CHARS
+  return value === undefined || value.length <= VALUE_CHUNK_CHARS
 }
 
-/** How a value of no characters stands in an object. In a key its quotes would be escaped. */
+/** The JSON of an empty value. It cannot occur inside a key, where the quotes would be escaped. */
 const EMPTY_VALUE = ',"value":""'
 
-/** The same as `renderEvent`, of an event whose values are long. */
-export function renderEventInPieces(event: Event): Pieces {
+/** Like `renderEvent`, for an event with long values. */
+export function renderEventInChunks(event: Event): Chunks {
   const { node, prevNode } = event
   const short = { ...event, node: withoutText(node), prevNode: prevNode && withoutText(prevNode) }
   return fillIn(renderEvent(short), [node.value, prevNode?.value])
 }
 
-/** The answer to a GET of a file whose value is long. */
-export function renderFileInPieces(node: Node, clockMs: number): Pieces {
+/** Renders the response to a GET of a file with a long value. */
+export function renderFileInChunks(node: Node, clockMs: number): Chunks {
   return fillIn(`{"action":"get","node":${renderNode(withoutText(node), clockMs)}}\n`, [node.value])
 }
 
@@ -132,24 +131,24 @@ function withoutText<T extends { readonly value: string | undefined }>(view: T):
   return view.value === undefined ? view : { ...view, value: '' }
 }
 
-/** Puts `values` where `text` shows empty ones; those that are undefined are not shown. */
-function* fillIn(text: string, values: readonly (string | undefined)[]): Pieces {
+/** Yields `text` with its empty values replaced by `values`, in order. Undefined entries are skipped, since `text` has no field for them. */
+function* fillIn(text: string, values: readonly (string | undefined)[]): Chunks {
   let from = 0
   for (const value of values) {
     if (value === undefined) continue
     const to = text.indexOf(EMPTY_VALUE, from) + EMPTY_VALUE.length - 1
     yield text.slice(from, to)
     from = to
-    yield* escapeInPieces(value)
+    yield* escapeInChunks(value)
   }
   return text.slice(from)
 }
 
-/** What stands between the quotes of a JSON string. */
-function* escapeInPieces(text: string): Generator<string, void, void> {
+/** Yields the escaped contents of a JSON string, without the quotes. */
+function* escapeInChunks(text: string): Generator<string, void, void> {
   for (let at = 0; at < text.length; ) {
-    let end = at + VALUE_PIECE_CHARS
-    // Both halves of a character beyond 16 bits go together.
+    let end = at + VALUE_CHUNK_CHARS
+    // Do not split a surrogate pair.
     if ((text.charCodeAt(end - 1) & 0xfc00) === 0xd800) end += 1
     yield jsonString(text.slice(at, end)).slice(1, -1)
     at = end
@@ -161,15 +160,15 @@ function renderView(view: NodeView): string {
   return open + closeNode(view.modifiedIndex, view.createdIndex)
 }
 
-/** The body of an error of the key space. `cause` empty: not shown. */
+/** Renders the body of a key API error. An empty `cause` is omitted. */
 export function renderError(code: number, message: string, cause: string, index: number): string {
-  const shown = cause === '' ? '' : `,"cause":${jsonString(cause)}`
-  return `{"errorCode":${code},"message":${jsonString(message)}${shown},"index":${index}}\n`
+  const causeField = cause === '' ? '' : `,"cause":${jsonString(cause)}`
+  return `{"errorCode":${code},"message":${jsonString(message)}${causeField},"index":${index}}\n`
 }
 
-/** The same with a long cause. That of a failed comparison holds the stored value. */
-export function* renderErrorInPieces(code: number, message: string, cause: string, index: number): Pieces {
+/** Like `renderError`, for a long cause. The cause of a failed comparison contains the stored value. */
+export function* renderErrorInChunks(code: number, message: string, cause: string, index: number): Chunks {
   yield `{"errorCode":${code},"message":${jsonString(message)},"cause":"`
-  yield* escapeInPieces(cause)
+  yield* escapeInChunks(cause)
   return `","index":${index}}\n`
 }

@@ -1,37 +1,36 @@
 /**
- * The answer to a GET of a directory, rendered in slices.
+ * Renders the response to a GET of a directory, in chunks and time slices.
  *
- * Owns: the text of nested nodes, in pieces. Leaves to others: which nodes are shown and in which order (`store/tree/listing.ts`), one
- * node's text (json), sending the pieces (pieces).
+ * `store/tree/listing.ts` selects and orders the nodes, `json.ts` renders each node, and `chunks.ts` sends the text.
  */
 import type { ServerResponse } from 'node:http'
 import type { DirectoryListing } from '../../store/tree/listing.ts'
 import { sortListing, takeListing } from '../../store/tree/listing.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { HeaderPairs } from '../access/cors.ts'
+import { type Chunks, sendChunks } from './chunks.ts'
 import { closeTreeNode, openTreeNode } from './json.ts'
-import { type Pieces, sendPieces } from './pieces.ts'
-import type { Slices } from './slices.ts'
+import type { TimeSlicer } from './time-slicer.ts'
 
-/** A directory of so many children is listed in well under a millisecond. */
+/** A directory with this many children is listed in well under a millisecond. */
 const SMALL_NODES_MAX = 1000
-/** Nodes rendered between two looks at the clock. */
-const NODES_PER_LOOK = 64
-/** A piece also ends after so much text, or a few long values would be copied all at once. */
-const PIECE_CHARS_MAX = 256 * 1024
+/** How many nodes are rendered between two checks of the time slice. */
+const NODES_PER_YIELD = 64
+/** A chunk also ends at this size. Otherwise several long values would be copied at once. */
+const CHUNK_CHARS_MAX = 256 * 1024
 
 export interface ListingRequest {
   readonly directory: Node
   readonly recursive: boolean
   readonly sorted: boolean
-  /** Also what is hidden. */
+  /** Whether to include hidden keys. */
   readonly hidden?: boolean
-  /** The replicated clock, for remaining ttls. Milliseconds. */
+  /** The replicated clock, for remaining TTLs. */
   readonly clockMs: number
   readonly pairs: HeaderPairs
 }
 
-/** Whether references to what is listed are taken in next to no time. Others wait for a slice. */
+/** Whether collecting the listing's nodes takes negligible time. Larger listings must wait for a time slice. */
 export function isSmallListing(directory: Node, recursive: boolean): boolean {
   const { children } = directory
   if (children === undefined || children.size > SMALL_NODES_MAX) return false
@@ -39,42 +38,42 @@ export function isSmallListing(directory: Node, recursive: boolean): boolean {
 }
 
 /**
- * Answers with a listing. The references are taken before this returns; so is a first slice of the text when the listing is
- * small. `done` is called once, when nothing is left to do.
+ * Sends a listing. The nodes are collected before this returns, and a small listing also starts rendering. `done` is called once, when the
+ * work has ended.
  */
 export function sendListing(
   response: ServerResponse,
   request: ListingRequest,
-  slices: Slices,
+  slices: TimeSlicer,
   stallMsMax: number,
   done: () => void,
 ): void {
   const { recursive, hidden = false, directory, pairs } = request
   const listing = takeListing(directory, { recursive, hidden })
   const isSmall = isSmallListing(directory, recursive)
-  sendPieces(response, renderListing(request, listing), { pairs, slices, stallMsMax, isSmall }, done)
+  sendChunks(response, renderListing(request, listing), { pairs, slices, stallMsMax, isSmall }, done)
 }
 
-/** The whole answer at once. Only for a tiny listing. */
+/** Renders a whole listing synchronously. Use it only for tiny listings. */
 export function listingText(request: Omit<ListingRequest, 'pairs'>): string {
-  const pieces = renderListing(request, takeListing(request.directory, request))
+  const chunks = renderListing(request, takeListing(request.directory, request))
   for (let text = ''; ; ) {
-    const { done, value } = pieces.next()
+    const { done, value } = chunks.next()
     text += value
     if (done === true) return text
   }
 }
 
-function* renderListing(request: Omit<ListingRequest, 'pairs'>, listing: DirectoryListing): Pieces {
+function* renderListing(request: Omit<ListingRequest, 'pairs'>, listing: DirectoryListing): Chunks {
   if (request.sorted) {
     for (const _ of sortListing(listing)) yield ''
   }
   const { directory, clockMs } = request
   const root = openTreeNode(directory, clockMs)
   let text = `{"action":"get","node":${root}`
-  let looks = 0
-  const levels: Level[] = []
-  let level: Level | undefined = open(directory, listing)
+  let renderedCount = 0
+  const levels: ListingFrame[] = []
+  let level: ListingFrame | undefined = enterDirectory(directory, listing)
   if (level !== undefined) text += root === '{' ? '"nodes":[' : ',"nodes":['
   while (level !== undefined) {
     const node: Node | undefined = level.listing.nodes[level.at]
@@ -86,15 +85,15 @@ function* renderListing(request: Omit<ListingRequest, 'pairs'>, listing: Directo
     text += level.at === 0 ? openTreeNode(node, clockMs) : `,${openTreeNode(node, clockMs)}`
     level.at += 1
     const below = level.listing.below?.get(node)
-    const deeper = below === undefined ? undefined : open(node, below)
+    const deeper = below === undefined ? undefined : enterDirectory(node, below)
     if (deeper === undefined) text += closeTreeNode(node)
     else {
       text += ',"nodes":['
       levels.push(level)
       level = deeper
     }
-    looks += 1
-    if (looks % NODES_PER_LOOK === 0 || text.length >= PIECE_CHARS_MAX) {
+    renderedCount += 1
+    if (renderedCount % NODES_PER_YIELD === 0 || text.length >= CHUNK_CHARS_MAX) {
       yield text
       text = ''
     }
@@ -102,12 +101,12 @@ function* renderListing(request: Omit<ListingRequest, 'pairs'>, listing: Directo
   return listing.nodes.length === 0 ? `${text}${closeTreeNode(directory)}}\n` : `${text}}\n`
 }
 
-interface Level {
+interface ListingFrame {
   readonly node: Node
   readonly listing: DirectoryListing
   at: number
 }
 
-function open(node: Node, listing: DirectoryListing): Level | undefined {
+function enterDirectory(node: Node, listing: DirectoryListing): ListingFrame | undefined {
   return listing.nodes.length === 0 ? undefined : { node, listing, at: 0 }
 }

@@ -1,13 +1,12 @@
 /**
- * Query and form → command or read request, or the exact 2xx error.
+ * Parses the query and form of a `/v2/keys` request into a read, a watch, a write command or an error with one of etcd's 2xx error codes.
  *
- * Owns: the syntax of every parameter, the order in which they are checked, which operation a PUT is,
- * what a ttl means. Leaves to others: doing it (handler), what the store answers.
+ * The parameters are validated in the same order as in etcd.
  */
 import { ErrorCode } from '../../api.ts'
 import type { KeyCommand, PrevIndex, Ttl } from '../../store/commands/command.ts'
 import { ownString } from '../../store/tree/path.ts'
-import { emptyForm, type Form, readPairs } from '../request/form.ts'
+import { emptyForm, type KeysForm, readPairs } from '../request/form.ts'
 
 export interface ReadRequest {
   readonly kind: 'read'
@@ -22,7 +21,7 @@ export interface WatchKeyRequest {
   readonly path: string
   readonly recursive: boolean
   readonly stream: boolean
-  /** 0: from now on. */
+  /** The first index of interest. 0 watches from now on. */
   readonly since: number | bigint
 }
 
@@ -30,36 +29,36 @@ export interface WriteRequest {
   readonly kind: 'write'
   /** Its strings may be slices of the request. The tree keeps none of them, since members apply what they decode from the log. */
   readonly command: KeyCommand
-  /** As the request said; `command` holds it where it means something. Who may write is judged by it. */
+  /** The parameter as given, which the permission check uses. `command` includes it only where it has an effect. */
   readonly recursive: boolean
-  /** Answer with the action only. */
+  /** Whether the response contains only the action. */
   readonly noValueOnSuccess: boolean
 }
 
-/** A parameter is wrong: error `code` with this cause and index 0. */
-export interface Invalid {
+/** An invalid parameter. The response is error `code` with this cause and index 0. */
+export interface InvalidRequest {
   readonly kind: 'invalid'
   readonly code: ErrorCode
   readonly cause: string
 }
 
-export type KeysRequest = ReadRequest | WatchKeyRequest | WriteRequest | Invalid
+export type KeysRequest = ReadRequest | WatchKeyRequest | WriteRequest | InvalidRequest
 
 export type KeysMethod = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'
 
-/** What a request without query and body is made of; nobody writes to it. */
-const EMPTY: Form = Object.freeze(emptyForm())
-/** Above this many seconds the arithmetic could leave what 64 bits of nanoseconds hold. */
+/** The shared form of all requests that have no query and no body. */
+const EMPTY_FORM: KeysForm = Object.freeze(emptyForm())
+/** Above this many seconds, the expiration could overflow 64-bit nanoseconds. */
 const TTL_SIMPLE_MAX_S = 4_000_000_000
 const UINT64_MAX = 2n ** 64n - 1n
 
 /**
- * Reads a request to the key at `path`.
+ * Parses a request for the key at `path`.
  *
- * @param path Canonical: begins with `/`, no trailing slash unless it is the root.
- * @param query Raw, Latin-1, without `?`.
- * @param body A form's text, Latin-1; empty when there is none or it is not to be looked at.
- * @param clock Asked for the present when there is a ttl, for what clients will see as `expiration`.
+ * @param path A canonical path: it begins with `/`, and has no trailing slash unless it is the root.
+ * @param query The raw query as Latin-1 text, without `?`.
+ * @param body The form as Latin-1 text. Empty if there is none or it must be ignored.
+ * @param clock Read only if there is a TTL, to compute the `expiration` that clients see.
  */
 export function parseKeysRequest(
   method: KeysMethod,
@@ -68,40 +67,41 @@ export function parseKeysRequest(
   body: string,
   clock: { wallNowMs(): number },
 ): KeysRequest {
-  let form = EMPTY
+  let form = EMPTY_FORM
   if (query === '' && body === '') {
-    // Most requests are plain reads.
+    // Most requests are reads without parameters.
     if (method === 'GET' || method === 'HEAD') {
       return { kind: 'read', path, recursive: false, sorted: false, quorum: false }
     }
   } else {
     form = emptyForm()
     const fault = readPairs(body, form) ?? (query === '' ? undefined : readPairs(query, form))
-    if (fault !== undefined) return invalid(ErrorCode.invalidForm, fault)
+    if (fault !== undefined) return invalidRequest(ErrorCode.invalidForm, fault)
   }
   const prevIndex = parseUint(form.prevIndex)
-  if (prevIndex === undefined) return invalid(ErrorCode.indexNotNumber, 'invalid value for "prevIndex"')
+  if (prevIndex === undefined) return invalidRequest(ErrorCode.indexNotNumber, 'invalid value for "prevIndex"')
   const waitIndex = parseUint(form.waitIndex)
-  if (waitIndex === undefined) return invalid(ErrorCode.indexNotNumber, 'invalid value for "waitIndex"')
+  if (waitIndex === undefined) return invalidRequest(ErrorCode.indexNotNumber, 'invalid value for "waitIndex"')
   const fault = firstBadFlag(form)
-  if (fault !== undefined) return invalid(ErrorCode.invalidField, fault)
+  if (fault !== undefined) return invalidRequest(ErrorCode.invalidField, fault)
   const wait = parseBool(form.wait) === true
-  if (wait && method !== 'GET') return invalid(ErrorCode.invalidField, '"wait" can only be used with GET requests')
-  if (form.prevValue === '') return invalid(ErrorCode.prevValueRequired, '"prevValue" cannot be empty')
+  if (wait && method !== 'GET')
+    return invalidRequest(ErrorCode.invalidField, '"wait" can only be used with GET requests')
+  if (form.prevValue === '') return invalidRequest(ErrorCode.prevValueRequired, '"prevValue" cannot be empty')
   if (isBadFlag(form.noValueOnSuccess)) {
-    return invalid(ErrorCode.invalidField, 'invalid value for "noValueOnSuccess"')
+    return invalidRequest(ErrorCode.invalidField, 'invalid value for "noValueOnSuccess"')
   }
   const ttlSeconds = form.ttl === undefined || form.ttl === '' ? undefined : parseUint(form.ttl)
   if (ttlSeconds === undefined && form.ttl !== undefined && form.ttl !== '') {
-    return invalid(ErrorCode.ttlNotNumber, 'invalid value for "ttl"')
+    return invalidRequest(ErrorCode.ttlNotNumber, 'invalid value for "ttl"')
   }
-  if (isBadFlag(form.prevExist)) return invalid(ErrorCode.invalidField, 'invalid value for prevExist')
-  if (isBadFlag(form.refresh)) return invalid(ErrorCode.invalidField, 'invalid value for refresh')
+  if (isBadFlag(form.prevExist)) return invalidRequest(ErrorCode.invalidField, 'invalid value for prevExist')
+  if (isBadFlag(form.refresh)) return invalidRequest(ErrorCode.invalidField, 'invalid value for refresh')
   const refresh = parseBool(form.refresh) === true
   if (refresh && form.value !== undefined && form.value !== '') {
-    return invalid(ErrorCode.refreshValue, 'A value was provided on a refresh')
+    return invalidRequest(ErrorCode.refreshValue, 'A value was provided on a refresh')
   }
-  if (refresh && ttlSeconds === undefined) return invalid(ErrorCode.refreshTtlRequired, 'No TTL value set')
+  if (refresh && ttlSeconds === undefined) return invalidRequest(ErrorCode.refreshTtlRequired, 'No TTL value set')
 
   if (method === 'GET' || method === 'HEAD') {
     const recursive = parseBool(form.recursive) === true
@@ -124,14 +124,13 @@ export function parseKeysRequest(
   return { kind: 'write', command, recursive, noValueOnSuccess }
 }
 
-/** The error answer of a request that cannot be understood. */
-export function invalid(code: ErrorCode, cause: string): Invalid {
+export function invalidRequest(code: ErrorCode, cause: string): InvalidRequest {
   return { kind: 'invalid', code, cause }
 }
 
 function putCommand(
   path: string,
-  form: Form,
+  form: KeysForm,
   prevIndex: PrevIndex,
   ttl: Ttl | undefined,
   refresh: boolean,
@@ -148,12 +147,12 @@ function putCommand(
   return { kind: 'set', path, value, dir: parseBool(form.dir) === true, ttl, refresh }
 }
 
-function createCommand(path: string, form: Form, ttl: Ttl | undefined, inOrder: boolean): KeyCommand {
+function createCommand(path: string, form: KeysForm, ttl: Ttl | undefined, inOrder: boolean): KeyCommand {
   const value = form.value ?? ''
   return { kind: 'create', path, value, dir: parseBool(form.dir) === true, ttl, inOrder }
 }
 
-function deleteCommand(path: string, form: Form, prevIndex: PrevIndex): KeyCommand {
+function deleteCommand(path: string, form: KeysForm, prevIndex: PrevIndex): KeyCommand {
   if (prevIndex !== 0 || form.prevValue !== undefined) {
     return { kind: 'compareAndDelete', path, prevIndex, prevValue: form.prevValue ?? '' }
   }
@@ -171,7 +170,7 @@ export function makeTtl(seconds: number | bigint, wallMs: number): Ttl {
   return { ms: expirationMs - Math.trunc(wallMs), expirationMs }
 }
 
-/** Undefined: no valid number. Not given: 0. A bigint above what a number holds exactly. */
+/** Returns 0 for a missing parameter, undefined for an invalid one, and a bigint above the safe integer range. */
 function parseUint(text: string | undefined): number | bigint | undefined {
   if (text === undefined) return 0
   if (!/^[0-9]+$/.test(text)) return undefined
@@ -181,7 +180,7 @@ function parseUint(text: string | undefined): number | bigint | undefined {
   return value <= Number.MAX_SAFE_INTEGER ? Number(value) : value
 }
 
-/** Undefined: not given, or no valid flag. */
+/** Returns undefined for a missing or invalid parameter. */
 function parseBool(text: string | undefined): boolean | undefined {
   switch (text) {
     case '1':
@@ -207,7 +206,7 @@ function isBadFlag(text: string | undefined): boolean {
   return text !== undefined && parseBool(text) === undefined
 }
 
-function firstBadFlag(form: Form): string | undefined {
+function firstBadFlag(form: KeysForm): string | undefined {
   if (isBadFlag(form.recursive)) return 'invalid value for "recursive"'
   if (isBadFlag(form.sorted)) return 'invalid value for "sorted"'
   if (isBadFlag(form.wait)) return 'invalid value for "wait"'

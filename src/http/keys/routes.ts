@@ -6,33 +6,33 @@ import { discardBody } from '../request/body.ts'
 import type { BodyType } from '../request/media-type.ts'
 import { bodyType } from '../request/media-type.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { bodyOf, queryOf, receiveBody, waitForTurn, wildcardOf } from '../routing/declarations.ts'
+import { bodyOf, queryOf, queueLargeBodies, receiveBody, wildcardOf } from '../routing/declarations.ts'
 import { rewordRejections } from '../routing/errors.ts'
 import { failReply, replyWith, stream } from '../routing/reply.ts'
 import type { KeysHandler } from './handler.ts'
+import { asKeyError, KeyApiError } from './key-api-error.ts'
 import { exceededKeyLimit } from './key-limits.ts'
 import type { KeysMethod } from './parse.ts'
-import { asKeyError, Refused } from './refused.ts'
-import { errorAnswer, sendAnswer } from './reply.ts'
+import { errorResponse, sendResponse } from './responses.ts'
 
 export async function keysRoutes(
   app: FastifyInstance,
   context: RouteContext & { readonly keys: KeysHandler },
 ): Promise<void> {
   const { keys, member, limits, meter, budget, large, closing } = context
-  const hasGoodKey = (request: FastifyRequest): boolean =>
+  const isKeyWithinLimits = (request: FastifyRequest): boolean =>
     exceededKeyLimit(request.method, keyOf(request), limits) === undefined
 
-  // As in etcd, a body that is no form counts for nothing, however long it is.
+  // As in etcd, a body that is not a form is ignored, however long it is.
   app.addContentTypeParser('*', (request, _payload, done) => {
-    if (request.method === 'DELETE' || (typeOf(request) === 'form' && hasGoodKey(request)))
+    if (request.method === 'DELETE' || (typeOf(request) === 'form' && isKeyWithinLimits(request)))
       receiveBody(request, budget, done)
     else discardBody(request.raw, () => done(null))
   })
   rewordRejections(app, (rejection, request) => {
     const isTooLarge = rejection.reason === 'bodyBytesMax'
     const error = isTooLarge
-      ? new Refused(ErrorCode.invalidForm, 'http: POST too large')
+      ? new KeyApiError(ErrorCode.invalidForm, 'http: POST too large')
       : asKeyError(rejection, request)
     meter.failed(request.method, error.status)
     return error
@@ -45,14 +45,14 @@ export async function keysRoutes(
       query: queryOf(request),
       body: bodyOf(request),
     }
-    // No budget counts it any more, and a slow reader of the answer would keep it in memory.
+    // Drop the body: no budget counts it any more, and a client that reads the response slowly would keep it in memory.
     request.body = ''
     keys.handle(input, request.permit, {
       socket: request.socket,
-      answer: (answer) => {
+      reply: (result) => {
         if (closing.aborted) reply.raw.shouldKeepAlive = false
-        // The answer is in its final form, which fastify would take apart and put together again.
-        stream(reply, (response) => sendAnswer(response, answer))
+        // The response is already in its final form, so bypass fastify's header handling.
+        stream(reply, (response) => sendResponse(response, result))
       },
       stream: (write) => stream(reply, write),
       fail: (error) => failReply(reply, error),
@@ -60,15 +60,15 @@ export async function keysRoutes(
   }
   const formHandler = (request: FastifyRequest, reply: FastifyReply): void => {
     const type = typeOf(request)
-    if (typeof type === 'string' || !hasGoodKey(request)) return handler(request, reply)
-    replyWith(reply, errorAnswer(member, ErrorCode.invalidForm, type.fault))
+    if (typeof type === 'string' || !isKeyWithinLimits(request)) return handler(request, reply)
+    replyWith(reply, errorResponse(member, ErrorCode.invalidForm, type.fault))
     meter.failed(request.method, reply.statusCode)
   }
 
   const withoutBody = { config: { access: 'perKey', bodyBytesMax: 0 } } as const
   const withForm = {
     config: { access: 'perKey', bodyBytesMax: limits.bodyBytesMax },
-    preValidation: waitForTurn(large),
+    preValidation: queueLargeBodies(large),
   } as const
   for (const url of ['/v2/keys', '/v2/keys/*']) {
     app.head(url, withoutBody, handler)
@@ -79,7 +79,7 @@ export async function keysRoutes(
   }
 }
 
-/** `/v2/keys` is the empty key, which roles tell from `/`. */
+/** `/v2/keys` is the empty key, which permissions distinguish from `/`. */
 function keyOf(request: FastifyRequest): string {
   const below = wildcardOf(request)
   return below === undefined ? '' : `/${below}`

@@ -1,42 +1,43 @@
 /**
- * Listings that take no more memory than the answer for one key may. They are sent in one piece, and need no place among the listings.
+ * Renders and caches listings that need no more memory than the response for a single key may.
  *
- * Owns: which are so small, and when the text of the last request is still exact. Leaves to others: rights and headers, anew for each request.
+ * They are sent in one write, and do not count against `listingsMax`. Only the body is cached: permissions and headers are computed for
+ * each request.
  */
 import { type Node, ttlSeconds } from '../../store/tree/node.ts'
-import { KeptBodies } from '../response/kept-bodies.ts'
+import { BodyCache } from '../response/body-cache.ts'
 import { listingText } from './listing.ts'
 import type { ReadRequest } from './parse.ts'
 
 const TINY_CHARS_MAX = 16 * 1024
-/** About what a node takes in JSON, beside its key and value. */
+/** The approximate size of a node in JSON, without its key and value. */
 const NODE_CHARS = 100
 
 export class TinyListings {
-  readonly #kept: KeptBodies<string>
+  readonly #cache: BodyCache<string>
 
   constructor(keptBytesMax: number) {
-    this.#kept = new KeptBodies(keptBytesMax)
+    this.#cache = new BodyCache(keptBytesMax)
   }
 
-  /** Undefined: it is not tiny. */
+  /** Returns the response body, or undefined if the listing is not tiny. */
   textOf(directory: Node, { recursive, sorted }: ReadRequest, clockMs: number): string | undefined {
     const nodes = tinyNodes(directory, recursive)
     if (nodes === undefined) return undefined
-    const key = { question: `${+recursive}${+sorted}${directory.key}`, version: versionOf(nodes, clockMs) }
-    const kept = this.#kept.find(key)
-    if (kept !== undefined) return kept
+    const key = { resource: `${+recursive}${+sorted}${directory.key}`, version: versionOf(nodes, clockMs) }
+    const cached = this.#cache.find(key)
+    if (cached !== undefined) return cached
     const text = listingText({ directory, recursive, sorted, clockMs })
-    this.#kept.keep(key, text, 2 * (text.length + key.version.length))
+    this.#cache.store(key, text, 2 * (text.length + key.version.length))
     return text
   }
 }
 
-/** The directory and all that its listing shows; undefined: it is not tiny. */
+/** Returns the directory and all nodes in its listing, or undefined if the listing is not tiny. */
 export function tinyNodes(directory: Node, recursive: boolean): readonly Node[] | undefined {
   let leftChars = TINY_CHARS_MAX
   const nodes = [directory]
-  // The list grows while it is gone through.
+  // The loop also visits the nodes that it appends.
   for (const { children } of nodes) {
     if (children === undefined) continue
     leftChars -= children.size * NODE_CHARS
@@ -51,8 +52,10 @@ export function tinyNodes(directory: Node, recursive: boolean): readonly Node[] 
 }
 
 /**
- * Equal only for equal listings. A new node, or a file that is changed or renewed, has a later index than all before it.
- * Without one, a removal shows in the count. Time moves all TTLs the same way, so their sum stays only while each of them does.
+ * Returns a fingerprint that is equal only for equal listings.
+ *
+ * Creating a node, or changing or renewing a file, raises the newest index. A removal alone changes the count. All remaining TTLs decrease
+ * with time, so their sum is unchanged only if each of them is.
  */
 function versionOf(nodes: readonly Node[], clockMs: number): string {
   let newest = 0

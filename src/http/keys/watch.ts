@@ -1,8 +1,7 @@
 /**
- * Long polls and streams.
+ * Serves v2 watches: long polls and streams.
  *
- * Owns: what a watch answers and when, ends from either side, the number of watches. Leaves to others: looking back and
- * matching (store), bytes (fan-out).
+ * The store matches events and searches the history, and `fan-out.ts` writes the events to the sockets.
  */
 
 import type { ServerResponse } from 'node:http'
@@ -16,50 +15,58 @@ import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
 import { failRequest } from '../response/internal-errors.ts'
 import { sendHead } from '../response/send.ts'
-import type { PlainClient } from './client.ts'
+import type { FastPathClient } from './client.ts'
 import { FanOut, StreamSink } from './fan-out.ts'
 import { renderEvent } from './json.ts'
 import type { WatchKeyRequest } from './parse.ts'
-import { type Answer, errorAnswer, type OpenAnswer, overloadAnswer, sendAnswer, successPairs } from './reply.ts'
+import {
+  type BufferedResponse,
+  errorResponse,
+  type LongLivedResponse,
+  overloadResponse,
+  sendResponse,
+  successPairs,
+} from './responses.ts'
 
 /** The watches of one server. */
 export class Watches {
   readonly #member: MemberPort
-  readonly #places: SharedLimit
+  readonly #limit: SharedLimit
   readonly #fanOut: FanOut
-  readonly #open = new Set<OpenAnswer>()
+  readonly #open = new Set<LongLivedResponse>()
 
-  constructor(member: MemberPort, limits: HttpLimits, places: SharedLimit) {
+  constructor(member: MemberPort, limits: HttpLimits, limit: SharedLimit) {
     this.#member = member
-    this.#places = places
+    this.#limit = limit
     this.#fanOut = new FanOut(limits.streamBufferBytesMax, limits.stallMsMax)
   }
 
-  /** How many are waiting or streaming. */
+  /** The number of open watches. */
   get count(): number {
     return this.#open.size
   }
 
   /**
-   * Answers a watch: at once with an error or a past event, else with headers now and events as they come.
+   * Starts a watch. Responds immediately if there is an error or a matching past event. Otherwise sends the headers now, and events as they
+   * occur.
    *
-   * @param holds Asked before each event; see `access/stream-authorizer.ts`.
+   * @param checkAccess Called before each event. See `access/stream-authorizer.ts`.
    */
-  start(response: ServerResponse, request: WatchKeyRequest, holds: () => boolean): void {
+  start(response: ServerResponse, request: WatchKeyRequest, checkAccess: () => boolean): void {
     const member = this.#member
-    if (!this.#places.take(response.req.socket)) {
-      sendAnswer(response, overloadAnswer(member, 'watchersMax'))
+    if (!this.#limit.tryAcquire(response.req.socket)) {
+      sendResponse(response, overloadResponse(member, 'watchersMax'))
       return
     }
     const sink = new StreamSink(response)
-    const answer = member.store.watchers.watch({
+    const result = member.store.watchers.watch({
       path: request.path,
       recursive: request.recursive,
       stream: request.stream,
       since: request.since,
       deliver: (event) => {
         try {
-          if (!holds()) return true
+          if (!checkAccess()) return true
           if (request.stream) return this.#fanOut.stream(sink, event)
           this.#fanOut.finish(response, event)
         } catch (error) {
@@ -71,28 +78,31 @@ export class Watches {
       ready: () => this.#fanOut.ready(sink),
     })
     const { socket } = response.req
-    if (answer.kind !== 'registered') return sendAnswer(response, this.#answerAtOnce(answer, socket))
-    sendHead(response, 200, successPairs(member, answer.index))
+    if (result.kind !== 'registered') return sendResponse(response, this.#immediateResponse(result, socket))
+    sendHead(response, 200, successPairs(member, result.index))
     response.flushHeaders()
-    // A body means nothing here. Left unread, it would stop the reading of the connection, and its end would never be seen.
+    // Discard any request body. Left unread, it would pause the connection, and a disconnect would never be noticed.
     response.req.resume()
     endWithClient(response)
-    this.#keep(response, answer.watcher, socket)
+    this.#register(response, result.watcher, socket)
   }
 
-  /** The same for a long poll of the fast path. @param track Gives `holds`. */
-  poll(client: PlainClient, request: WatchKeyRequest, track: (open: OpenAnswer) => () => boolean): void {
+  /**
+   * Like `start`, for a long poll on the fast path.
+   * @param track Registers the open response, and returns its access check.
+   */
+  poll(client: FastPathClient, request: WatchKeyRequest, track: (open: LongLivedResponse) => () => boolean): void {
     const member = this.#member
     const { socket } = client
-    if (!this.#places.take(socket)) return client.answer(overloadAnswer(member, 'watchersMax'))
-    const answer = member.store.watchers.watch({
+    if (!this.#limit.tryAcquire(socket)) return client.reply(overloadResponse(member, 'watchersMax'))
+    const result = member.store.watchers.watch({
       path: request.path,
       recursive: request.recursive,
       stream: false,
       since: request.since,
       deliver: (event) => {
         try {
-          if (holds()) this.#fanOut.finish(open, event)
+          if (checkAccess()) this.#fanOut.finish(open, event)
         } catch (error) {
           client.fail(error)
         }
@@ -100,37 +110,37 @@ export class Watches {
       },
       closed: () => socket.destroy(),
     })
-    if (answer.kind !== 'registered') return client.answer(this.#answerAtOnce(answer, socket))
-    const open = client.open(successPairs(member, answer.index))
-    const holds = track(open)
-    this.#keep(open, answer.watcher, socket)
+    if (result.kind !== 'registered') return client.reply(this.#immediateResponse(result, socket))
+    const open = client.open(successPairs(member, result.index))
+    const checkAccess = track(open)
+    this.#register(open, result.watcher, socket)
   }
 
-  /** Closes the connections of all watches. Clients take that for "ask again". */
+  /** Closes the connections of all watches. Clients then reconnect. */
   closeAll(): void {
     for (const response of this.#open) response.destroy()
   }
 
-  #answerAtOnce(answer: Exclude<WatchResult, { kind: 'registered' }>, socket: Socket): Answer {
+  #immediateResponse(result: Exclude<WatchResult, { kind: 'registered' }>, socket: Socket): BufferedResponse {
     const member = this.#member
-    this.#places.give(socket)
-    if (answer.kind === 'full') return overloadAnswer(member, 'watchersMax')
-    if (answer.kind === 'found')
+    this.#limit.release(socket)
+    if (result.kind === 'full') return overloadResponse(member, 'watchersMax')
+    if (result.kind === 'found')
       return {
         status: 200,
-        pairs: successPairs(member, answer.index),
-        body: renderEvent(answer.event),
+        pairs: successPairs(member, result.index),
+        body: renderEvent(result.event),
         isChunked: true,
       }
-    const cause = `the requested history has been cleared [${answer.oldest}/${answer.requested}]`
-    return errorAnswer(member, ErrorCode.eventIndexCleared, cause, answer.storeIndex)
+    const cause = `the requested history has been cleared [${result.oldest}/${result.requested}]`
+    return errorResponse(member, ErrorCode.eventIndexCleared, cause, result.storeIndex)
   }
 
-  #keep(open: OpenAnswer, watcher: Watcher, socket: Socket): void {
+  #register(open: LongLivedResponse, watcher: Watcher, socket: Socket): void {
     this.#open.add(open)
     open.on('close', () => {
       this.#open.delete(open)
-      this.#places.give(socket)
+      this.#limit.release(socket)
       watcher.cancel()
     })
   }

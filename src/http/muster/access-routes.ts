@@ -1,8 +1,8 @@
 /**
- * `/muster/v1/tokens` and `/muster/v1/access`: tokens, and many users and roles at once.
+ * `/muster/v1/tokens` and `/muster/v1/access`: manage tokens, and set many users and roles at once.
  *
- * Owns: bodies, answers, and that one such change runs at a time. They would otherwise overtake each other until most gave up. Leaves to
- * others: what a change comes to (`auth/tokens.ts`, `auth/declared.ts`).
+ * These changes run one at a time, because concurrent ones would conflict and retry until most of them failed. `auth/tokens.ts` and
+ * `auth/declared.ts` decide the changes.
  */
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
@@ -13,7 +13,7 @@ import { differencesOf } from '../../auth/differences.ts'
 import type { Token } from '../../auth/records.ts'
 import { hashToken, newToken, tokenIdOf } from '../../auth/token-text.ts'
 import { decideTokenAdd, decideTokenRevoke } from '../../auth/tokens.ts'
-import { changeRecords, demandChange, demandQuorumRead } from '../access/change-records.ts'
+import { changeAuthRecords, quorumReadOrThrow, throwUnlessChanged } from '../access/change-records.ts'
 import { SharedLimit } from '../clients/shared-limit.ts'
 import { jsonTime } from '../keys/json.ts'
 import type { RouteContext } from '../routing/context.ts'
@@ -21,7 +21,7 @@ import { FOR_ROOT } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 import { ACCESS, ADD_TOKEN, LIST_TOKENS, REVOKE_TOKEN } from './access-schemas.ts'
 
-/** Changes that wait for their turn. One more is refused with 503. */
+/** The most queued changes. Further requests are refused with 503. */
 const WAITING_MAX = 256
 const FOR_TOKEN = { access: 'root', bodyBytesMax: 4096 } as const
 const FOR_ACCESS = { access: 'root', bodyBytesMax: 4 * 1024 * 1024 } as const
@@ -53,21 +53,21 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
   const waiting = new SharedLimit(WAITING_MAX)
   let last: Promise<unknown> = Promise.resolve()
   const change = async (request: FastifyRequest, decide: () => AuthDecision): Promise<void> => {
-    if (!waiting.take(request.socket))
+    if (!waiting.tryAcquire(request.socket))
       throw new HttpError(503, 'too many changes of access are waiting: try again shortly')
-    const turn = last.then(async () => {
+    const queued = last.then(async () => {
       if (request.socket.destroyed) throw new HttpError(408, 'the client has gone')
-      demandChange(await changeRecords(context, request, { decide, needsAccessCommand: true }))
+      throwUnlessChanged(await changeAuthRecords(context, request, { decide, needsAccessCommand: true }))
     })
-    last = turn.catch(() => {})
-    await turn.finally(() => waiting.give(request.socket))
+    last = queued.catch(() => {})
+    await queued.finally(() => waiting.release(request.socket))
   }
 
   app.get<{ Querystring: { user?: string } }>(
     '/muster/v1/tokens',
     { ...FOR_ROOT, schema: LIST_TOKENS },
     async (request) => {
-      await demandQuorumRead(request.permit)
+      await quorumReadOrThrow(request.permit)
       const { user } = request.query
       const tokens = records.tokens().filter((token) => user === undefined || token.user === user)
       return { tokens: tokens.sort((one, other) => one.createdMs - other.createdMs).map(tokenJson) }
@@ -93,11 +93,11 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
     { ...FOR_ROOT, schema: REVOKE_TOKEN },
     async (request) => {
       const { id } = request.params
-      await demandQuorumRead(request.permit)
+      await quorumReadOrThrow(request.permit)
       const token = records.token(id)
       const decide = (): AuthDecision => decideTokenRevoke(records, id, member.wallNowMs())
-      // A mistake must not raise the level of the cluster.
-      if (token === undefined) demandChange(decide())
+      // An unknown token id must not raise the cluster's feature level.
+      if (token === undefined) throwUnlessChanged(decide())
       await change(request, decide)
       return tokenJson(token as Token)
     },
@@ -114,8 +114,8 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
       if (decision.kind === 'change') changes = differencesOf(records, decision.puts)
       return decision
     }
-    await demandQuorumRead(request.permit)
-    demandChange(decide())
+    await quorumReadOrThrow(request.permit)
+    throwUnlessChanged(decide())
     if (!body.dryRun && changes.length > 0) await change(request, decide)
     return { index: records.index, changes }
   })

@@ -1,11 +1,11 @@
-/** The schemas of the routes for tokens and declared access. */
+/** The schemas of `/muster/v1/tokens` and `/muster/v1/access`. */
 import { RECORDS_MAX } from '../../auth/decision.ts'
 import { closedObject, errorResponses, FLAG, integer, responseOf, TEXT } from '../routing/schema.ts'
 
 const TTL_SECONDS_MAX = 100 * 365 * 86_400
 const NOTE_CHARS_MAX = 200
 
-/** `/v2/auth` has to be able to name it in a path, and a Basic login ends its user at a colon. */
+/** A user name must be usable in a `/v2/auth` path, and in Basic authentication, where a colon ends the name. */
 const USER = {
   ...TEXT,
   pattern: '^(?!\\.\\.?$)[^/:]{1,256}$',

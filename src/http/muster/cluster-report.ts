@@ -1,15 +1,18 @@
 /**
- * `/muster/v1/cluster` and `/muster/v1/leader`: how all members are, asked of one, and handing leadership over. Ours; etcd v2 has nothing like it.
+ * `/muster/v1/cluster` reports the status of all members, and `/muster/v1/leader` transfers leadership. etcd v2 has no equivalent.
  */
 
 import type { FastifyInstance } from 'fastify'
 import { FOR_OBSERVERS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 import { closedObject, errorResponses, responseOf } from '../routing/schema.ts'
-import { rootCommand } from './root-command.ts'
+import { rootCommandOptions } from './root-command.ts'
 
-/** What came of a hand-over. `moved`: somebody else leads already. */
-export type HandOverAnswer =
+/**
+ * The result of a leadership transfer. `moved`: another member is already the leader. `nobody`: no member could take over. `silent`: the
+ * leader did not respond.
+ */
+export type LeaderTransferOutcome =
   | { readonly ok: true; readonly leader: string }
   | { readonly ok: false; readonly reason: 'noLeader' | 'moved' | 'nobody' | 'silent' }
 
@@ -21,10 +24,16 @@ const REFUSALS = {
 } as const
 
 export interface ClusterPort {
-  /** Asks all members, or tells what was found a moment ago. @param sinceMs Wall time after which metrics are wanted. */
-  look(sinceMs: number): Promise<object>
-  /** @param from Only if this member leads. */
-  handOver(from: string | undefined): Promise<HandOverAnswer>
+  /**
+   * Queries all members, or returns a recently cached report.
+   * @param sinceMs Includes the metrics sampled after this wall-clock time.
+   */
+  getReport(sinceMs: number): Promise<object>
+  /**
+   * Transfers leadership to another member.
+   * @param from If given, the transfer happens only if the member with this id is the leader.
+   */
+  handOver(from: string | undefined): Promise<LeaderTransferOutcome>
 }
 
 const CLUSTER = {
@@ -63,15 +72,15 @@ export async function clusterReportRoutes(
   app.get<{ Querystring: { since?: unknown } }>('/muster/v1/cluster', lenient, ({ query }) => {
     const sinceMs = Number(query.since ?? Number.POSITIVE_INFINITY)
     if (Number.isNaN(sinceMs)) throw new HttpError(400, 'since is a time in milliseconds since 1970')
-    return cluster.look(sinceMs)
+    return cluster.getReport(sinceMs)
   })
 
-  const wanted = 'the body must be {}, or have the id of the member that leads in from'
-  const options = rootCommand(LEADER, wanted, { isUnlogged: true })
+  const invalidBodyMessage = 'the body must be {}, or have the id of the member that leads in from'
+  const options = rootCommandOptions(LEADER, invalidBodyMessage, { isUnlogged: true })
   app.post<{ Body: { from?: string } }>('/muster/v1/leader', options, async ({ body }) => {
-    const answer = await cluster.handOver(body.from)
-    if (answer.ok) return { leader: answer.leader }
-    const [status, message] = REFUSALS[answer.reason]
+    const result = await cluster.handOver(body.from)
+    if (result.ok) return { leader: result.leader }
+    const [status, message] = REFUSALS[result.reason]
     throw new HttpError(status, message)
   })
 }

@@ -1,8 +1,7 @@
 /**
- * The web console (`console/`): its files, and the way there from `/`.
+ * Serves the files of the web console (`console/`), and redirects browsers there from `/`.
  *
- * Owns: which headers they have, and that a member which nobody looks at reads none of them. Leaves to others: everything that the pages
- * ask for, which is the public API and nothing else.
+ * The files are read on the first request. The console's pages use only the public API.
  */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
@@ -13,14 +12,14 @@ import { JSON_TYPE } from '../response/send.ts'
 import { FOR_ANYONE, wildcardOf } from '../routing/declarations.ts'
 import { replyNotFound } from '../routing/reply.ts'
 
-/** Whether it is served, and whether its pages offer changes. */
+/** Whether the console is served, and whether it allows changes. */
 export type ConsoleMode = 'on' | 'read-only' | 'off'
 
 export interface ConsoleRoutesOptions {
   readonly mode: ConsoleMode
-  /** Where `npm run build` puts it. */
+  /** The directory that `npm run build` writes the console to. */
   readonly folder: string
-  /** What it shows. Missing: the cluster of the member that serves it. */
+  /** The clusters that the console shows. Defaults to the cluster of the member that serves it. */
   readonly clusters?: readonly { readonly name: string; readonly base: string }[]
 }
 
@@ -31,15 +30,15 @@ const TYPES: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
   '.svg': 'image/svg+xml',
 }
-/** Nothing from anywhere else, no markup that runs, no frame around it. */
-const SAFETY = {
+/** Forbid resources from other origins, inline scripts and embedding in frames. */
+const SECURITY_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
   'x-content-type-options': 'nosniff',
   'referrer-policy': 'no-referrer',
 }
-/** Their names change with their text. */
-const KEPT = 'public, max-age=31536000, immutable'
+/** For files whose names change with their contents. */
+const CACHE_FOREVER = 'public, max-age=31536000, immutable'
 
 /** Registers the routes, unless the console is off. */
 export async function consoleRoutes(app: FastifyInstance, options: ConsoleRoutesOptions): Promise<void> {
@@ -47,7 +46,7 @@ export async function consoleRoutes(app: FastifyInstance, options: ConsoleRoutes
   if (mode === 'off') return
   let files: ReadonlyMap<string, Buffer> | undefined
   app.all('/', FOR_ANYONE, ({ method, headers }, reply) => {
-    // Whoever asks for anything gets what etcd says; browsers ask for a page.
+    // Browsers, which request HTML, are redirected. Other clients get etcd's 404.
     if (method === 'GET' && headers.accept?.includes('text/html'))
       reply.header('vary', 'Accept').redirect(PATH.slice(1))
     else replyNotFound(reply)
@@ -63,17 +62,17 @@ export async function consoleRoutes(app: FastifyInstance, options: ConsoleRoutes
     const name = wildcardOf(request) || 'index.html'
     const zipped = files.get(name)
     if (zipped === undefined) return replyNotFound(reply)
-    const takesZipped = /\bgzip\b/.test(String(request.headers['accept-encoding']))
-    const body = takesZipped ? zipped : gunzipSync(zipped)
-    if (takesZipped) reply.header('content-encoding', 'gzip')
-    reply.headers({ ...SAFETY, vary: 'Accept-Encoding', 'content-length': body.length })
-    reply.header('cache-control', name.startsWith('parts/') ? KEPT : 'no-cache')
+    const acceptsGzip = /\bgzip\b/.test(String(request.headers['accept-encoding']))
+    const body = acceptsGzip ? zipped : gunzipSync(zipped)
+    if (acceptsGzip) reply.header('content-encoding', 'gzip')
+    reply.headers({ ...SECURITY_HEADERS, vary: 'Accept-Encoding', 'content-length': body.length })
+    reply.header('cache-control', name.startsWith('parts/') ? CACHE_FOREVER : 'no-cache')
     return reply.type(TYPES[extname(name)] ?? 'application/octet-stream').send(body)
   }
   app.route({ method: ['GET', 'HEAD'], url: `${PATH}*`, ...FOR_ANYONE, handler })
 }
 
-/** By name, compressed as they are on disk. Empty where nobody built them. */
+/** Returns the gzipped files by name. Empty if the console has not been built. */
 function readFiles(folder: string): ReadonlyMap<string, Buffer> {
   if (!existsSync(folder)) return new Map()
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.gz'))

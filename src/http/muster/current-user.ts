@@ -1,12 +1,13 @@
 /**
- * `/muster/v1/user`: as whom this member takes whoever asks, what that user may do, and a new password. Ours: etcd tells a user nothing of itself, and
- * answers a wrong password as it answers a missing right.
+ * `/muster/v1/user`: shows callers their own user and roles, and lets them change their password.
+ *
+ * etcd has no equivalent: it shows users nothing about themselves, and gives the same error for a wrong password and a missing permission.
  */
 
 import type { FastifyInstance } from 'fastify'
 import type { ChangeRequest } from '../../auth/administration.ts'
 import { decideUserPut } from '../../auth/users.ts'
-import { changeRecords, demandChange } from '../access/change-records.ts'
+import { changeAuthRecords, throwUnlessChanged } from '../access/change-records.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 import { markStaleReads } from '../routing/reply.ts'
@@ -52,7 +53,7 @@ export async function currentUserRoutes(app: FastifyInstance, context: RouteCont
     const { caller, body } = request
     const user = caller.user?.user
     if (user === undefined) throw new HttpError(409, 'authentication is disabled, so nobody is logged in')
-    // A password that came from a token or a certificate would outlast its revocation.
+    // A password set with a token or a certificate would outlive the revocation of that credential.
     if (caller.token !== undefined || !request.headers.authorization)
       throw new HttpError(403, 'log in with your present password to change it')
     const input = { user, password: body.password, roles: null, grant: null, revoke: null }
@@ -60,7 +61,7 @@ export async function currentUserRoutes(app: FastifyInstance, context: RouteCont
       decide: (hash) => decideUserPut(guard.records, user, input, hash),
       hash: (done) => guard.logins.hash(body.password, caller.address, done),
     }
-    demandChange(await changeRecords(context, request, change))
+    throwUnlessChanged(await changeAuthRecords(context, request, change))
     return { message: 'the password was changed' }
   })
 }

@@ -1,8 +1,8 @@
 /**
- * `/muster/v1/export?path=/`: a recursive listing with all that is hidden. Ours; etcd never lists hidden keys.
+ * `/muster/v1/export?path=/`: a recursive listing that includes hidden keys, which etcd never lists.
  *
- * Owns: who may (root and the role for backups, where authentication is enabled), how many at a time. The body is that of a recursive GET, so that one reader serves
- * for both. Leaves to others: rendering (keys/listing).
+ * With authentication enabled it requires root or the backup role. The body has the format of a recursive GET, so that one parser handles
+ * both.
  */
 
 import type { ServerResponse } from 'node:http'
@@ -11,7 +11,7 @@ import { cleanPath, ROOT } from '../../store/tree/path.ts'
 import { rejectionOf } from '../access/permit.ts'
 import { renderNode } from '../keys/json.ts'
 import { sendListing } from '../keys/listing.ts'
-import { refusedAnswer, sendAnswer, successPairs } from '../keys/reply.ts'
+import { failureResponse, sendResponse, successPairs } from '../keys/responses.ts'
 import { send } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { FOR_BACKUPS } from '../routing/declarations.ts'
@@ -36,31 +36,31 @@ const schema = {
 
 export async function exportRoutes(
   app: FastifyInstance,
-  { member, audit, slices, limits, share }: RouteContext,
+  { member, audit, slices, limits, createLimit }: RouteContext,
 ): Promise<void> {
-  const running = share('exportsMax')
+  const running = createLimit('exportsMax')
   const render = (response: ServerResponse, path: string): void => {
-    if (response.destroyed) return running.give(response.req.socket)
+    if (response.destroyed) return running.release(response.req.socket)
     const found = member.store.tree.get(path)
     const pairs = successPairs(member, member.store.storeIndex)
     const clockMs = member.clockNowMs()
     if ('ok' in found || !found.dir) {
-      running.give(response.req.socket)
-      if ('ok' in found) return sendAnswer(response, refusedAnswer(member, found))
+      running.release(response.req.socket)
+      if ('ok' in found) return sendResponse(response, failureResponse(member, found))
       return send(response, 200, pairs, `{"action":"get","node":${renderNode(found, clockMs)}}\n`)
     }
-    // A part of the keys is no copy of them.
-    if (path === ROOT) response.on('finish', () => member.exported())
+    // Only a complete export counts as a backup.
+    if (path === ROOT) response.on('finish', () => member.recordExport())
     const listing = { directory: found, recursive: true, sorted: false, hidden: true, clockMs, pairs }
-    sendListing(response, listing, slices, limits.stallMsMax, () => running.give(response.req.socket))
+    sendListing(response, listing, slices, limits.stallMsMax, () => running.release(response.req.socket))
   }
   app.get<{ Querystring: { path: string } }>('/muster/v1/export', { ...FOR_BACKUPS, schema }, ({ query }, reply) => {
-    if (!running.take(reply.request.socket)) throw new HttpError(503, 'too many exports (exportsMax reached)')
+    if (!running.tryAcquire(reply.request.socket)) throw new HttpError(503, 'too many exports (exportsMax reached)')
     audit.action(reply.request.caller, 'export.taken', { key: query.path })
     slices.add(() => {
       reply.request.permit.revalidate((denial) => {
         if (denial === undefined) return stream(reply, (response) => render(response, cleanPath(`/${query.path}`)))
-        running.give(reply.request.socket)
+        running.release(reply.request.socket)
         reply.send(rejectionOf(denial))
       })
       return true

@@ -1,12 +1,15 @@
-/** `POST /muster/v1/purge`: takes the past of a key out of the history. For root, since it removes the record of who changed what. */
+/**
+ * `POST /muster/v1/purge`: removes a key's past changes from the history. Restricted to root, since it erases the record of who changed
+ * what.
+ */
 
 import type { FastifyInstance } from 'fastify'
 import { ROLLOUTS, VALUES } from '../../rollout/records.ts'
 import { cleanPath } from '../../store/tree/path.ts'
-import { demandQuorumRead } from '../access/change-records.ts'
-import { type Denial, rejectionOf } from '../access/permit.ts'
-import { causeOf } from '../keys/reply.ts'
-import type { WriteAnswer } from '../ports.ts'
+import { quorumReadOrThrow } from '../access/change-records.ts'
+import { type AccessDenial, rejectionOf } from '../access/permit.ts'
+import { causeOf } from '../keys/responses.ts'
+import type { ClusterWriteResult } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 import { closedObject, errorResponses, responseOf, TEXT } from '../routing/schema.ts'
@@ -32,19 +35,19 @@ export async function purgeRoutes(app: FastifyInstance, context: RouteContext): 
   app.post<{ Body: { key: string } }>('/muster/v1/purge', { schema, config }, async (request) => {
     const { permit } = request
     const key = cleanPath(request.body.key)
-    await demandQuorumRead(permit)
+    await quorumReadOrThrow(permit)
     const rollouts = await purgeRollouts(context, permit, key)
     const purge = (path: string) =>
-      new Promise<WriteAnswer | Denial>((done) => permit.write({ kind: 'purge', key: path }, done, false))
-    const answers = await Promise.all([purge(VALUES), purge(ROLLOUTS), purge(key)])
-    const answer = answers.find(({ ok }) => !ok) ?? answers[2]
-    audit.action(request.caller, 'history.purged', { key }, answer.ok)
-    if ('denied' in answer) throw rejectionOf(answer)
-    if ('condition' in answer) throw new HttpError(500, causeOf(answer))
+      new Promise<ClusterWriteResult | AccessDenial>((done) => permit.write({ kind: 'purge', key: path }, done, false))
+    const results = await Promise.all([purge(VALUES), purge(ROLLOUTS), purge(key)])
+    const result = results.find(({ ok }) => !ok) ?? results[2]
+    audit.action(request.caller, 'history.purged', { key }, result.ok)
+    if ('denied' in result) throw rejectionOf(result)
+    if ('condition' in result) throw new HttpError(500, causeOf(result))
     const { tree, storeIndex } = member.store
     return {
       key,
-      index: answer.ok ? answer.event.index : storeIndex,
+      index: result.ok ? result.event.index : storeIndex,
       exists: tree.find(key) !== undefined,
       ...(rollouts.length > 0 && { rollouts }),
     }

@@ -1,36 +1,39 @@
 /**
- * An answer that takes long to make and is the same for all who wait for it.
+ * Computes an expensive response body once for all requests that wait for it.
  *
- * Owns: that it is made once at a time, in slices; whoever asks meanwhile shares the next one. Leaves to others: making it.
+ * Only one computation runs at a time, in time slices. Requests that arrive during a computation share the next one.
  */
 import type { ServerResponse } from 'node:http'
-import type { Slices } from '../keys/slices.ts'
+import type { TimeSlicer } from '../keys/time-slicer.ts'
 
-interface Waiting {
+interface SingleFlightWaiter {
   readonly response: ServerResponse
   readonly done: (text: string) => void
 }
 
-/** Makes a text for those who wait, again and again while somebody does. */
+/** Repeats the computation for as long as requests are waiting. */
 export class SingleFlight {
-  readonly #slices: Slices
+  readonly #slices: TimeSlicer
   readonly #begin: () => Generator<void, string, void>
   readonly #waitingMax: number
-  #waiting: Waiting[] = []
+  #waiting: SingleFlightWaiter[] = []
   #busy = false
 
   /**
-   * @param begin Notes what the text is about; the generator makes it, a millisecond or so each step.
-   * @param waitingMax How many may wait for one that has not begun.
+   * @param begin Captures the current state, and returns a generator that computes the text in steps of about a millisecond.
+   * @param waitingMax The most requests that may wait for the next computation.
    */
-  constructor(slices: Slices, waitingMax: number, begin: () => Generator<void, string, void>) {
+  constructor(slices: TimeSlicer, waitingMax: number, begin: () => Generator<void, string, void>) {
     this.#slices = slices
     this.#waitingMax = waitingMax
     this.#begin = begin
   }
 
-  /** Calls `done` with a text that was begun after this; never when the client goes away. False: too many wait. */
-  ask(response: ServerResponse, done: (text: string) => void): boolean {
+  /**
+   * Calls `done` with the result of a computation that starts after this call. `done` may never be called if the client disconnects.
+   * Returns false if too many requests are waiting.
+   */
+  request(response: ServerResponse, done: (text: string) => void): boolean {
     if (this.#waiting.length >= this.#waitingMax) return false
     this.#waiting.push({ response, done })
     this.#next()
@@ -40,7 +43,7 @@ export class SingleFlight {
   #next(): void {
     if (this.#busy || this.#waiting.length === 0) return
     this.#busy = true
-    let served: readonly Waiting[] = []
+    let served: readonly SingleFlightWaiter[] = []
     let steps: Generator<void, string, void> | undefined
     this.#slices.add((pause) => {
       if (steps === undefined) {

@@ -1,16 +1,16 @@
 /**
- * `/muster/v1/snapshot`: everything that this member holds, as the file that `muster snapshot` reads. Ours.
+ * `/muster/v1/snapshot`: downloads a backup of this member's complete state, in the format that `muster snapshot` reads.
  *
- * Owns: who may (root and the role for backups, where authentication is enabled), how many at a time, that it lacks nothing that was acknowledged before it was asked for, and
- * the pace: no faster than the client reads. Leaves to others: the file (`server/clients/backup-stream.ts`).
+ * With authentication enabled it requires root or the backup role. A quorum read first ensures that the backup has every acknowledged
+ * write. `server/clients/backup-stream.ts` produces the file.
  */
 
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
-import { type Denial, rejectionOf } from '../access/permit.ts'
-import { refusedAnswer, successPairs } from '../keys/reply.ts'
-import type { Refusal, SavedState } from '../ports.ts'
+import { type AccessDenial, rejectionOf } from '../access/permit.ts'
+import { failureResponse, successPairs } from '../keys/responses.ts'
+import type { BackupStream, ClusterRefusal } from '../ports.ts'
 import { closeIfUnread, sendHead, sendMessage } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { FOR_BACKUPS } from '../routing/declarations.ts'
@@ -41,69 +41,71 @@ const schema = {
 
 export async function snapshotRoutes(
   app: FastifyInstance,
-  { member, guard, audit, limits, log, share }: RouteContext,
+  { member, guard, audit, limits, log, createLimit }: RouteContext,
 ): Promise<void> {
-  const sending = share('exportsMax')
-  // Any other word than `false` has always asked for a quorum.
+  const sending = createLimit('exportsMax')
+  // Any value other than `false` has always meant a quorum read.
   const lenient = { ...FOR_BACKUPS, schema, attachValidation: true }
   app.get<{ Querystring: { quorum: unknown } }>('/muster/v1/snapshot', lenient, async (request, reply) => {
     if (request.query.quorum !== false) {
-      const refusal = await new Promise<Refusal | Denial | undefined>((done) => request.permit.quorumRead(done))
+      const refusal = await new Promise<ClusterRefusal | AccessDenial | undefined>((done) =>
+        request.permit.quorumRead(done),
+      )
       if (refusal !== undefined && 'denied' in refusal) throw rejectionOf(refusal)
-      if (refusal !== undefined) return replyWith(reply, refusedAnswer(member, refusal))
+      if (refusal !== undefined) return replyWith(reply, failureResponse(member, refusal))
     }
-    if (!sending.take(request.socket)) throw new HttpError(503, 'too many snapshots (exportsMax reached)')
+    if (!sending.tryAcquire(request.socket)) throw new HttpError(503, 'too many snapshots (exportsMax reached)')
     const response = reply.hijack().raw
-    const holds = guard.streams.track(response, request.permit)
-    const opened = ({ index }: SavedState): void => {
+    const checkAccess = guard.streams.track(response, request.permit)
+    const onOpened = ({ index }: BackupStream): void => {
       audit.action(request.caller, 'backup.taken', { index })
       sendHead(response, 200, successPairs(member, index).with(1, 'application/octet-stream'))
     }
     try {
-      await send(response, member.openSavedState(), opened, holds, limits.stallMsMax)
+      await sendBackup(response, member.openSavedState(), onOpened, checkAccess, limits.stallMsMax)
     } catch (error) {
       log.error({ err: error }, 'a snapshot could not be sent to its end')
-      // What was cut off has no digest, so nobody takes it for whole.
+      // A truncated file lacks the digest, so it cannot be mistaken for a complete backup.
       if (response.headersSent) response.destroy()
       else sendMessage(response, 500, [], 'Internal Server Error')
     } finally {
-      sending.give(request.socket)
+      sending.release(request.socket)
     }
   })
 }
 
-/** Sends the bytes as the client takes them, and leaves them when it is gone. */
-async function send(
+/** Sends the file as fast as the client reads it, and stops if the client disconnects. */
+async function sendBackup(
   response: ServerResponse,
-  opening: Promise<SavedState>,
-  opened: (state: SavedState) => void,
-  holds: () => boolean,
+  opening: Promise<BackupStream>,
+  onOpened: (state: BackupStream) => void,
+  checkAccess: () => boolean,
   stallMsMax: number,
 ): Promise<void> {
   const state = await opening
-  let isBegun = false
-  for await (const piece of state.bytes) {
-    if (response.destroyed || !holds()) return
-    if (!isBegun) opened(state)
-    isBegun = true
-    if (!response.write(piece) && !(await drained(response, stallMsMax))) return
+  let hasStarted = false
+  for await (const chunk of state.bytes) {
+    if (response.destroyed || !checkAccess()) return
+    if (!hasStarted) onOpened(state)
+    hasStarted = true
+    if (!response.write(chunk) && !(await waitForDrain(response, stallMsMax))) return
   }
   response.end()
   closeIfUnread(response, stallMsMax)
 }
 
-/** Whether there is room again; a client that leaves for so long what it got is let go. */
-async function drained(response: ServerResponse, stallMsMax: number): Promise<boolean> {
-  const over = new AbortController()
+/** Resolves to true when the response has drained, or to false if it closes. A client that does not read for `stallMsMax` is disconnected. */
+async function waitForDrain(response: ServerResponse, stallMsMax: number): Promise<boolean> {
+  const abortController = new AbortController()
   const timer = setTimeout(() => response.destroy(), stallMsMax)
   try {
     await Promise.race([
-      once(response, 'drain', { signal: over.signal }),
-      once(response, 'close', { signal: over.signal }),
+      once(response, 'drain', { signal: abortController.signal }),
+      once(response, 'close', { signal: abortController.signal }),
     ])
     return !response.destroyed
   } finally {
     clearTimeout(timer)
-    over.abort()
+    abortController.abort()
   }
 }

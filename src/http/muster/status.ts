@@ -1,5 +1,5 @@
 /**
- * `/muster/v1/status`: what this member is and how far it is. Ours; etcd has nothing like it.
+ * `/muster/v1/status`: this member's identity, role and indexes. etcd has no equivalent.
  */
 
 import type { FastifyInstance } from 'fastify'
@@ -36,12 +36,12 @@ export async function statusRoutes(
   const withDigest = new SingleFlight(slices, limits.listingsMax, () =>
     renderWithDigest(statusOf(member, version), member.store.digestSteps()),
   )
-  // Any other word than `true` has always meant no digest.
+  // Any value other than `true` has always meant no digest.
   const lenient = { ...FOR_OBSERVERS, schema, attachValidation: true }
   app.get<{ Querystring: { digest?: unknown } }>('/muster/v1/status', lenient, ({ query }, reply) => {
     reply.type(JSON_TYPE).header('x-muster-version', version)
     if (query.digest !== true) reply.send(statusOf(member, version))
-    else if (!withDigest.ask(reply.raw, (text) => reply.send(text)))
+    else if (!withDigest.request(reply.raw, (text) => reply.send(text)))
       throw new HttpError(503, 'too many requests are waiting for a digest')
   })
 }

@@ -1,54 +1,51 @@
 /**
- * Reads the body of a request, if anybody wants it, within bounds.
- *
- * Owns: what is kept and what is thrown away unread, the limit of one body, and of all bodies being received at a time.
- * Leaves to others: what the body says (form, parse).
+ * Reads or discards request bodies, with limits on each body and on the total size of all bodies being received.
  */
 
 import type { IncomingMessage } from 'node:http'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import { hasBody } from './has-body.ts'
 
-/** Bodies up to this are not counted against the total, and their requests wait for no others (large-work). Bytes. */
+/** Bodies up to this size do not count against the total, and skip the queue in `keys/large-write-queue.ts`. */
 export const SMALL_BYTES_MAX = 16 * 1024
 
-/** Why there is no body. */
-export interface BodyFault {
-  /** `bodyBytesMax`: it is longer than one may be. `bodiesBytesMax`: all together are as large as they may be. */
+/** The limit that kept a body from being read. */
+export interface BodyLimitError {
+  /** `bodyBytesMax`: this body is too long. `bodiesBytesMax`: the total size of all bodies is at its limit. */
   readonly limit: 'bodyBytesMax' | 'bodiesBytesMax'
 }
 
-const TOO_LARGE: BodyFault = { limit: 'bodyBytesMax' }
-const OVER_BUDGET: BodyFault = { limit: 'bodiesBytesMax' }
+const TOO_LARGE: BodyLimitError = { limit: 'bodyBytesMax' }
+const OVER_BUDGET: BodyLimitError = { limit: 'bodiesBytesMax' }
 
 /**
- * Reads the whole body of a request, as Latin-1 text.
+ * Reads the whole body of a request as Latin-1 text.
  *
- * @param bytesMax the longest body that is accepted.
- * @param done called once with the text or a fault; never when the client goes away before the end. After a fault the rest
- *   of the body goes on to be received and thrown away, as long as the connection lasts.
+ * @param bytesMax The longest body that is accepted.
+ * @param done Called once with the text or an error, unless the client disconnects first. After an error, the rest of the body is still
+ * received and discarded.
  */
 export function readBody(
   request: IncomingMessage,
   bytesMax: number,
   budget: SharedLimit,
-  done: (body: string | BodyFault) => void,
+  done: (body: string | BodyLimitError) => void,
 ): void {
   const { socket } = request
   const announced = request.headers['content-length']
   const length = announced === undefined ? -1 : Number(announced)
   let text = ''
   let bytes = 0
-  let taken = 0
-  let over = false
-  const giveBack = (): void => {
-    if (taken > 0) budget.give(socket, taken)
-    taken = 0
+  let reserved = 0
+  let isDone = false
+  const releaseBudget = (): void => {
+    if (reserved > 0) budget.release(socket, reserved)
+    reserved = 0
   }
-  const finish = (result: string | BodyFault): void => {
-    over = true
+  const finish = (result: string | BodyLimitError): void => {
+    isDone = true
     text = ''
-    giveBack()
+    releaseBudget()
     done(result)
   }
   if (!hasBody(request)) {
@@ -61,30 +58,30 @@ export function readBody(
     return
   }
   request.on('data', (chunk: Buffer) => {
-    if (over) return
+    if (isDone) return
     bytes += chunk.length
     if (bytes > bytesMax) {
       finish(TOO_LARGE)
       return
     }
     if (bytes > SMALL_BYTES_MAX) {
-      if (!budget.take(socket, bytes - taken)) {
+      if (!budget.tryAcquire(socket, bytes - reserved)) {
         finish(OVER_BUDGET)
         return
       }
-      taken = bytes
+      reserved = bytes
     }
     text += chunk.toString('latin1')
-    // The end event comes a few microtasks later, and says nothing new.
+    // Do not wait for the 'end' event, which comes a few microtasks later.
     if (bytes === length) finish(text)
   })
   request.on('end', () => {
-    if (!over) finish(text)
+    if (!isDone) finish(text)
   })
-  request.on('close', giveBack)
+  request.on('close', releaseBudget)
 }
 
-/** Receives a body, if there is one, throws it away, and calls `done` at its end: half a request is no request. */
+/** Discards the body, if there is one, and calls `done` at its end. An incomplete request must not be carried out. */
 export function discardBody(request: IncomingMessage, done: () => void): void {
   if (!hasBody(request)) {
     done()

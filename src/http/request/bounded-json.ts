@@ -1,15 +1,18 @@
-/** JSON from a stranger. Its values are counted before they are parsed. */
+/** Parses untrusted JSON. Its depth and number of values are checked before it is parsed. */
 import { measureJson } from '../../platform/json-size.ts'
 import { Rejection } from '../routing/errors.ts'
 
 const DEPTH_MAX = 32
-/** The largest transaction has 160,000. */
+/** The largest valid transaction has 160,000 values. */
 const VALUES_MAX = 200_000
 
 /** Drops a byte order mark, which editors on Windows put in front of a file. */
 const UTF8 = new TextDecoder('utf-8', { fatal: true })
 
-/** @param text One character for each byte. @throws Rejection */
+/**
+ * @param text Latin-1 text, with one character per byte.
+ * @throws Rejection
+ */
 export function parseBoundedJson(text: string): unknown {
   const { depth, values } = measureJson(text)
   if (depth > DEPTH_MAX) throw new Rejection('invalid', `the body: at most ${DEPTH_MAX} levels of nesting are allowed`)

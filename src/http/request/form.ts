@@ -1,13 +1,13 @@
 /**
- * Queries and form bodies.
- *
- * Owns: taking them apart, which of two equal names wins, the texts of error 210. Leaves to others: what
- * the parameters mean (keys/parse.ts).
+ * Splits query strings and form bodies into parameters, and reports malformed ones as error 210. `keys/parse.ts` interprets the parameters.
  */
 import { type BadEscape, decodeFormText } from './text.ts'
 
-/** The parameters that `/v2/keys` knows. Undefined: not given. Each the first of its name, a body's before a query's. */
-export interface Form {
+/**
+ * The parameters of `/v2/keys`. A missing parameter is undefined. If a name is repeated, the first value wins, and the body comes before
+ * the query.
+ */
+export interface KeysForm {
   value: string | undefined
   ttl: string | undefined
   dir: string | undefined
@@ -25,7 +25,7 @@ export interface Form {
 }
 
 /** A form without parameters. Fields are always in this order. */
-export function emptyForm(): Form {
+export function emptyForm(): KeysForm {
   return {
     value: undefined,
     ttl: undefined,
@@ -44,15 +44,15 @@ export function emptyForm(): Form {
   }
 }
 
-/** A form is read before its login is judged, and millions of pairs would hold up the member. */
+/** A form is parsed before the caller is authorized, and millions of pairs would block the member. */
 const PAIRS_MAX = 100_000
 
 /**
- * Adds the pairs of `text` to `form`; names that are there already stay as they are.
- * @param text Latin-1, as received.
- * @returns undefined, or the cause of error 210. The form is then of no use.
+ * Adds the pairs in `text` to `form`, without overwriting existing values.
+ * @param text Latin-1 text, as received.
+ * @returns Undefined on success. Otherwise the cause of error 210, and the form must not be used.
  */
-export function readPairs(text: string, form: Form): string | undefined {
+export function readPairs(text: string, form: KeysForm): string | undefined {
   let fault: string | undefined
   for (let at = 0, pairs = 1; at < text.length; pairs += 1) {
     if (pairs > PAIRS_MAX) return `at most ${PAIRS_MAX} parameters are allowed: write & in a value as %26`
@@ -66,7 +66,7 @@ export function readPairs(text: string, form: Form): string | undefined {
       fault = 'invalid semicolon separator in query'
       continue
     }
-    // In the pair alone: searching the rest of the text for each pair would take quadratic time.
+    // Search only within the pair: searching the rest of the text for each pair would take quadratic time.
     const equals = pair.includes('=') ? from + pair.indexOf('=') : end
     const name = decodeFormText(text.slice(from, equals))
     if (typeof name !== 'string') {
@@ -75,7 +75,7 @@ export function readPairs(text: string, form: Form): string | undefined {
     }
     const value = decodeFormText(text.slice(Math.min(equals + 1, end), end))
     if (typeof value !== 'string') fault ??= causeOf(value)
-    else put(form, name, value)
+    else setIfAbsent(form, name, value)
   }
   return fault
 }
@@ -84,7 +84,7 @@ function causeOf(bad: BadEscape): string {
   return `invalid URL escape ${quote(bad.badEscape)}`
 }
 
-/** As Go quotes: what is not printable ASCII is escaped. */
+/** Quotes a string as Go does, escaping everything but printable ASCII. */
 function quote(text: string): string {
   const escaped = text.replace(/["\\\x00-\x1f\x7f-\xff]/g, (byte) =>
     byte === '"' || byte === '\\' ? `\\${byte}` : `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`,
@@ -92,7 +92,7 @@ function quote(text: string): string {
   return `"${escaped}"`
 }
 
-function put(form: Form, name: string, value: string): void {
+function setIfAbsent(form: KeysForm, name: string, value: string): void {
   switch (name) {
     case 'value':
       form.value ??= value

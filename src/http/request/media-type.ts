@@ -3,7 +3,7 @@ import { MIMEType } from 'node:util'
 
 export type BodyType = 'form' | 'other' | { readonly fault: string }
 
-/** As nearly all clients write it. */
+/** The content type of a form, exactly as nearly all clients send it. */
 export const FORM = 'application/x-www-form-urlencoded'
 
 /** @param header The header's value; empty when there was none. */

@@ -1,28 +1,30 @@
 /**
- * The target of a request: which path it names, and whether that path is written cleanly.
- *
- * Owns: slashes, dots, escapes and the redirect, as in etcd. Leaves to others: who serves the path.
+ * Parses a request target into its path and query. As in etcd, a path with repeated slashes or dot segments is redirected to its clean
+ * form.
  */
 import { cleanPath } from '../../store/tree/path.ts'
 import { decodeUtf8, unescapeBytes } from './text.ts'
 
-export type Target =
+export type RequestTarget =
   /** `path` is decoded, clean and begins with `/`; one trailing slash may be there. `query` is raw, without `?`. */
   | { readonly kind: 'path'; readonly path: string; readonly query: string }
-  /** `location` is what the `Location` header says; `html` is how the page of the redirect names it. */
+  /** A redirect. `location` is the `Location` header, and `html` is the same URL escaped for the HTML body. */
   | { readonly kind: 'moved'; readonly location: string; readonly html: string }
   | { readonly kind: 'bad' }
 
 const KEYS = '/v2/keys'
-const BAD: Target = { kind: 'bad' }
-/** Nothing that cleaning or decoding could change. */
+const BAD: RequestTarget = { kind: 'bad' }
+/** Matches a path that needs no decoding: printable ASCII without `%`. */
 const PLAIN_PATH = /^[!-$&-\x7e]*$/
 const ORIGIN = /^[A-Za-z][A-Za-z0-9+.-]*:\/\/[^/?]*/
-/** Bytes that Go writes as they are when it encodes a path. */
-const KEPT_IN_PATH = /^[A-Za-z0-9\-._~$&+,/:;=@]$/
+/** The bytes that Go does not escape when it encodes a path. */
+const UNESCAPED_IN_PATH = /^[A-Za-z0-9\-._~$&+,/:;=@]$/
 
-/** Takes a raw request target apart. @param target Latin-1, as received. */
-export function parseTarget(target: string): Target {
+/**
+ * Parses a raw request target.
+ * @param target Latin-1 text, as received.
+ */
+export function parseTarget(target: string): RequestTarget {
   let rest = target
   if (rest.charCodeAt(0) !== 47) {
     const origin = ORIGIN.exec(rest)
@@ -43,7 +45,7 @@ export function parseTarget(target: string): Target {
   return { kind: 'moved', location: escapeHigh(location), html: escapeHtml(location) }
 }
 
-/** What follows `/v2/keys` in the path of a target; undefined: it leads elsewhere. */
+/** Returns the part of the path after `/v2/keys`, or undefined if the path has another prefix. */
 export function keyIn(path: string): string | undefined {
   if (!path.startsWith(KEYS) || (path.length > KEYS.length && path.charCodeAt(KEYS.length) !== 47)) return undefined
   return path.slice(KEYS.length)
@@ -57,7 +59,7 @@ function cleanBytes(path: string): string {
 
 function encodePath(bytes: string): string {
   let text = ''
-  for (const byte of bytes) text += KEPT_IN_PATH.test(byte) ? byte : escapeByte(byte).toUpperCase()
+  for (const byte of bytes) text += UNESCAPED_IN_PATH.test(byte) ? byte : escapeByte(byte).toUpperCase()
   return text
 }
 
@@ -65,7 +67,7 @@ function escapeByte(byte: string): string {
   return `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`
 }
 
-/** A `Location` holds no bytes above 0x7f: those of the query, which is kept as it is, are escaped. */
+/** Escapes bytes above 0x7f, which a `Location` header must not contain. They can come from the query, which is otherwise kept unchanged. */
 function escapeHigh(text: string): string {
   return text.replace(/[\x80-\xff]/g, escapeByte)
 }

@@ -1,8 +1,7 @@
 /**
- * Bytes of requests as text: percent escapes and UTF-8.
+ * Decodes percent escapes and UTF-8 in requests. Escapes are handled as in Go's `net/url`, since clients can observe the difference.
  *
- * Owns: what Go's `net/url` does to escapes, since clients of this API see it.
- * Text that comes in is Latin-1, one character per byte as received. Leaves to others: what the text means.
+ * The input is Latin-1 text, with one character per received byte.
  */
 
 const PERCENT = 0x25
@@ -11,7 +10,7 @@ const SPACE = 0x20
 const FOUR_PERCENTS = 0x25252525
 const FOUR_PLUSES = 0x2b2b2b2b
 
-/** Why text could not be decoded: the escape that is none, at most three characters, as error 210 shows it. */
+/** An invalid percent escape of at most three characters, as error 210 reports it. */
 export interface BadEscape {
   readonly badEscape: string
 }
@@ -30,12 +29,15 @@ export function unescapeBytes(text: string): string | BadEscape {
   return text.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
 }
 
-/** Latin-1 text that holds UTF-8, as a string. What is not UTF-8 becomes U+FFFD. */
+/** Decodes UTF-8 bytes that are held as Latin-1 text. Invalid bytes become U+FFFD. */
 export function decodeUtf8(bytes: string): string {
   return isAscii(bytes) ? bytes : Buffer.from(bytes, 'latin1').toString()
 }
 
-/** In one pass and in place. On base64 it takes half the time of `decodeURIComponent`, which also knows no `+` and no damaged UTF-8. */
+/**
+ * Decodes in one pass and in place. On base64 it takes half the time of `decodeURIComponent`, which also handles neither `+` nor invalid
+ * UTF-8.
+ */
 function decodeEscapes(text: string): string | BadEscape {
   const bytes = Buffer.from(text, 'latin1')
   const { length } = bytes
@@ -66,12 +68,12 @@ function decodeEscapes(text: string): string | BadEscape {
   return bytes.toString('utf8', 0, to)
 }
 
-/** Not 0 if one of the four bytes of `word` is 0: only such a byte gains its top bit when 1 is taken from it. */
+/** Returns nonzero if one of the four bytes of `word` is 0: only such a byte gains its top bit when 1 is subtracted. */
 function zeroBytes(word: number): number {
   return ((word - 0x01010101) | 0) & ~word & 0x80808080
 }
 
-/** On a long value this takes a hundredth of the time that a pattern needs. */
+/** On a long value this is a hundred times faster than a regular expression. */
 function isAscii(text: string): boolean {
   return Buffer.byteLength(text) === text.length
 }

@@ -8,14 +8,14 @@ let text = ''
 let validUntilMs = 0
 let aheadMs = 0
 
-/** The cluster's time is so far ahead of this machine's clock. All servers of a process share that clock. */
-export function correctDate(ms: number): void {
+/** Sets how far the cluster's time is ahead of this machine's clock. The offset applies to all servers in the process. */
+export function setClockOffset(ms: number): void {
   if (ms === aheadMs) return
   aheadMs = ms
   validUntilMs = 0
 }
 
-/** The present second as HTTP writes dates. */
+/** Returns the current time as an HTTP date. */
 export function httpDate(): string {
   const nowMs = Date.now() + aheadMs
   if (nowMs >= validUntilMs || nowMs < validUntilMs - 1000) {

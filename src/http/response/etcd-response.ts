@@ -1,8 +1,8 @@
 /**
  * A response that writes fastify's headers as etcd would.
  *
- * fastify writes names in lower case, but scripts grep for `X-Etcd-Index`. So names get Go's case and order here, and no route has to
- * think of it.
+ * fastify writes header names in lower case, but scripts grep for `X-Etcd-Index`. So this class applies Go's capitalization and order for
+ * all routes.
  */
 
 import { type OutgoingHttpHeaders, ServerResponse } from 'node:http'
@@ -11,24 +11,24 @@ import { HTTP_LIMITS } from '../limits.ts'
 import { closeIfUnread, LARGE_BYTES, LENGTH_BYTES_MAX, prepareHead, TEXT_TYPE } from './send.ts'
 
 export class EtcdResponse extends ServerResponse {
-  /** These go first. The request listener sets them. */
+  /** The CORS headers, which are sent first. The request listener sets them. */
   cors: HeaderPairs = []
 
   override writeHead(status: number, ...rest: unknown[]): this {
     const [headers] = rest
-    // Only fastify gives an object. A flat list is in its final form.
+    // Only fastify passes an object. A flat array is already in its final form.
     if (typeof headers !== 'object' || Array.isArray(headers)) return super.writeHead(status, ...(rest as []))
     return super.writeHead(status, this.#pairsOf(headers as OutgoingHttpHeaders))
   }
 
   #pairsOf(headers: OutgoingHttpHeaders): string[] {
     const { 'content-length': length, 'content-type': type } = headers
-    // Where etcd lets its library guess the type, it stands last.
+    // Where etcd lets its HTTP library guess the content type, that header comes last.
     const isGuessed = type === TEXT_TYPE && headers['x-content-type-options'] === undefined
     const pairs: string[] = []
     for (const name of Object.keys(headers).sort()) {
       if (name !== 'content-length' && !(isGuessed && name === 'content-type'))
-        pairs.push(spelled(name), `${headers[name]}`)
+        pairs.push(canonicalName(name), `${headers[name]}`)
     }
     const head = prepareHead(this, pairs)
     // A number is a length that the route has stated itself.
@@ -39,14 +39,14 @@ export class EtcdResponse extends ServerResponse {
   }
 }
 
-/** Bounded by the names in our own code. */
-const spellings = new Map<string, string>()
+/** Only header names from our own code are cached, so the size is bounded. */
+const canonicalNames = new Map<string, string>()
 
-function spelled(name: string): string {
-  if (!spellings.has(name))
-    spellings.set(
+function canonicalName(name: string): string {
+  if (!canonicalNames.has(name))
+    canonicalNames.set(
       name,
       name.replace(/\b[a-z]/g, (letter) => letter.toUpperCase()),
     )
-  return spellings.get(name) as string
+  return canonicalNames.get(name) as string
 }

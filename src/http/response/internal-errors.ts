@@ -1,9 +1,8 @@
 /**
- * The net under requests: what one of them breaks costs that one its answer, not the process its life.
+ * Handles exceptions in request code, so that they fail one request and do not crash the process.
  *
- * Owns: the answer and the line in the log when code behind a request throws, whoever called it: a parser's event, a login, the
- * replica with its answer. Leaves to others: broken invariants. An assert that fails says that this member's state is not what it
- * should be, and still ends the process.
+ * Such code also runs in callbacks of the parser, of logins and of the replica. A failed assertion still ends the process, because it means
+ * that the member's state is inconsistent.
  */
 
 import { AssertionError } from 'node:assert'
@@ -11,18 +10,18 @@ import type { Server, ServerResponse } from 'node:http'
 import type { Log } from '../../platform/logger.ts'
 import { sendMessage } from './send.ts'
 
-/** Where each server's failures are told: a request knows its socket, and that its server. */
+/** The log of each server. A request finds its server through its socket. */
 const logs = new WeakMap<object, Log>()
 
-/** Has failures of requests to `server` told to `log`. */
+/** Sets the log for failed requests to `server`. */
 export function logFailures(server: Server, log: Log): void {
   logs.set(server, log)
 }
 
 /**
- * Ends a request whose code threw: with 500, or without a word where the answer has begun.
+ * Ends a request whose handler threw: with status 500, or by closing the connection if the response has begun.
  *
- * @throws AssertionError what was given, if it is one.
+ * @throws `error` itself, if it is an AssertionError.
  */
 export function failRequest(response: ServerResponse, error: unknown): void {
   if (error instanceof AssertionError) throw error
@@ -33,20 +32,20 @@ export function failRequest(response: ServerResponse, error: unknown): void {
   if (server !== undefined) logs.get(server)?.error({ err: error, method, url }, 'a request failed')
   if (response.headersSent || response.destroyed) response.destroy()
   else {
-    // What is left of its body is of no interest.
+    // Close the connection, so that the rest of the request body need not be read.
     response.shouldKeepAlive = false
     sendMessage(response, 500, [], 'Internal Server Error')
   }
 }
 
-/** `then` under the net: for what is called later, and not for every request. */
-export function guarded<T extends readonly unknown[]>(
+/** Wraps a callback so that an exception fails only this request. Meant for deferred callbacks off the hot path. */
+export function withErrorHandling<T extends readonly unknown[]>(
   response: ServerResponse,
-  then: (...values: T) => void,
+  callback: (...values: T) => void,
 ): (...values: T) => void {
   return (...values) => {
     try {
-      then(...values)
+      callback(...values)
     } catch (error) {
       failRequest(response, error)
     }

@@ -1,7 +1,7 @@
 /**
- * Writes to the raw response: for streams, and for what is answered before any route is asked.
+ * Writes directly to a raw response, for streams and for responses that are sent before routing.
  *
- * As in etcd, CORS headers go first, the date stands before the length, and a long body is chunked.
+ * As in etcd, CORS headers come first, `Date` precedes `Content-Length`, and a long body is chunked.
  */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
@@ -10,23 +10,24 @@ import { HTTP_LIMITS } from '../limits.ts'
 import { hasBody } from '../request/has-body.ts'
 import { httpDate } from './date.ts'
 
-/** Longest body sent with its length; longer ones are chunked, as etcd does it. Bytes. */
+/** The longest body that is sent with a `Content-Length`. Longer ones are chunked, as in etcd. */
 export const LENGTH_BYTES_MAX = 2048
-/** Bodies that a kernel's buffers may not swallow. Bytes. */
+/** A larger body may not fit into the kernel's socket buffer. */
 export const LARGE_BYTES = 64 * 1024
-/** For how long the rest of a refused body is received. Milliseconds. */
+/** How long the rest of a rejected request body is still received. */
 const LINGER_MS = 5_000
 
 export const JSON_TYPE = 'application/json'
 export const TEXT_TYPE = 'text/plain; charset=utf-8'
-/** Of an error in plain text. */
+/** The headers of a plain-text error. */
 export const TEXT_PAIRS: HeaderPairs = ['Content-Type', TEXT_TYPE, 'X-Content-Type-Options', 'nosniff']
 export const NOT_FOUND = '404 page not found\n'
 
 /**
- * @param pairs Without date, length and connection.
- * @param body Not sent on HEAD, but measured.
- * @param stallMsMax For how long the client may leave a large body unread.
+ * Sends a complete response.
+ * @param pairs The headers, without `Date`, `Content-Length` and `Connection`.
+ * @param body For HEAD, it only determines the length.
+ * @param stallMsMax How long the client may leave a large body unread.
  */
 export function send(
   response: ServerResponse,
@@ -44,28 +45,28 @@ export function send(
   if (bytes > LARGE_BYTES) closeIfUnread(response, stallMsMax)
 }
 
-/** Closes the connection of a client that leaves the end of a large answer unread. Call after `end`. */
+/** Closes the connection if the client leaves a large response unread for `stallMsMax`. Call it after `end`. */
 export function closeIfUnread({ socket }: Pick<ServerResponse, 'socket'>, stallMsMax: number): void {
   if (socket !== null) closeSocketIfUnread(socket, stallMsMax)
 }
 
-/** The same for an answer that was written to the socket itself. */
+/** Like `closeIfUnread`, for a response that was written directly to the socket. */
 export function closeSocketIfUnread(socket: Socket, stallMsMax: number): void {
-  // Not by its length: over TLS a few bytes wait after every write, and no `drain` follows them.
+  // Do not check `writableLength`: over TLS a few bytes are pending after every write, and no `drain` follows them.
   if (!socket.writableNeedDrain) return
   const timer = setTimeout(() => socket.destroy(), stallMsMax)
-  const settle = (): void => {
+  const cleanUp = (): void => {
     clearTimeout(timer)
-    socket.off('drain', settle)
-    socket.off('close', settle)
+    socket.off('drain', cleanUp)
+    socket.off('close', cleanUp)
   }
-  socket.on('drain', settle)
-  socket.on('close', settle)
+  socket.on('drain', cleanUp)
+  socket.on('close', cleanUp)
 }
 
 /**
- * Answers before the request's body has arrived. The connection closes after it, but what is still being sent is received for
- * a while and thrown away: closing at once would make the kernel reset the connection, and the client lose the answer.
+ * Responds before the request body has arrived, and then closes the connection. The rest of the body is received and discarded for a while
+ * first: closing immediately would make the kernel reset the connection, and the client would lose the response.
  */
 export function sendEarly(response: ServerResponse, status: number, pairs: HeaderPairs, body: string): void {
   const length = ['Content-Length', `${Buffer.byteLength(body)}`, 'Connection', 'close']
@@ -84,12 +85,12 @@ export function sendEarly(response: ServerResponse, status: number, pairs: Heade
   response.on('close', () => clearTimeout(timer))
 }
 
-/** Starts an answer whose length is not known yet. */
+/** Sends the status and headers of a response whose length is not known yet. */
 export function sendHead(response: ServerResponse, status: number, pairs: HeaderPairs): void {
   response.writeHead(status, prepareHead(response, pairs))
 }
 
-/** The headers up to the date. etcd sends neither `Connection` nor `Keep-Alive` on a connection that goes on. */
+/** Returns the headers up to and including `Date`. etcd sends neither `Connection` nor `Keep-Alive` on a persistent connection. */
 export function prepareHead(response: ServerResponse & { readonly cors?: HeaderPairs }, pairs: HeaderPairs): string[] {
   response.sendDate = false
   if (response.shouldKeepAlive && response.req.httpVersionMinor === 1) response.removeHeader('Connection')
@@ -100,7 +101,7 @@ export function sendNotFound(response: ServerResponse): void {
   send(response, 404, TEXT_PAIRS, NOT_FOUND)
 }
 
-/** An error outside the key space. */
+/** Sends an error as `{"message":…}`, the format used outside the key API. */
 export function sendMessage(response: ServerResponse, status: number, pairs: HeaderPairs, message: string): void {
   send(response, status, [...pairs, 'Content-Type', JSON_TYPE], JSON.stringify({ message }))
 }

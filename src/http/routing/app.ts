@@ -1,13 +1,13 @@
-/** The fastify instance of a member: which plugins there are. */
+/** Builds a member's fastify instance and registers all route plugins. */
 
 import type { FastifyInstance } from 'fastify'
 import { denialPairs } from '../access/denial.ts'
 import type { EventStreams } from '../changes/event-streams.ts'
 import { changeRoutes } from '../changes/routes.ts'
 import { clientRoutes } from '../clients/routes.ts'
+import type { BlockedQueries } from '../consul/blocked-queries.ts'
 import type { ConsulSources } from '../consul/ports.ts'
 import { consulRoutes } from '../consul/routes.ts'
-import type { Waiters } from '../consul/waiters.ts'
 import { authRoutes } from '../etcd/auth.ts'
 import { debugRoutes } from '../etcd/debug.ts'
 import { healthRoutes } from '../etcd/health.ts'
@@ -17,8 +17,8 @@ import { type LocalLogLevel, logLevelRoutes } from '../etcd/log-level.ts'
 import { memberRoutes } from '../etcd/members.ts'
 import { statsRoutes } from '../etcd/stats.ts'
 import type { KeysHandler } from '../keys/handler.ts'
-import { Refused } from '../keys/refused.ts'
-import { errorPairs, unconfirmedAnswer } from '../keys/reply.ts'
+import { KeyApiError } from '../keys/key-api-error.ts'
+import { errorPairs, unconfirmedResponse } from '../keys/responses.ts'
 import { keysRoutes } from '../keys/routes.ts'
 import { accessRoutes } from '../muster/access-routes.ts'
 import { type ClusterPort, clusterReportRoutes } from '../muster/cluster-report.ts'
@@ -35,65 +35,69 @@ import { enforceDeclarations } from './declarations.ts'
 import { AccessUnconfirmed } from './errors.ts'
 import { replyWithError } from './reply.ts'
 
-/** The resources that a server may do without. */
+/** The optional features of a server. */
 export interface OptionalResources {
-  /** Changes the level of the log: what `/config/local/log` asks for. */
+  /** Changes the log level, for `/config/local/log`. */
   readonly setLogLevel?: (level: LocalLogLevel) => void
-  /** Whether the endpoints of etcd 0.4 are served that 2.0 dropped. */
+  /** Whether to serve the etcd 0.4 endpoints that 2.0 dropped. */
   readonly legacyEndpoints?: boolean
   /** The web console, and where its files are. */
   readonly console?: { readonly mode: ConsoleMode; readonly folder: string }
-  /** Tells of all members. */
+  /** Reports on all members, for `/muster/v1/cluster`. */
   readonly cluster?: ClusterPort
-  /** What Consul's API is answered from. */
+  /** The data sources of Consul's API. */
   readonly consul?: ConsulSources
 }
 
 interface Resources extends OptionalResources {
   readonly keys: KeysHandler
   readonly streams: EventStreams
-  readonly waiters: Waiters
+  readonly waiters: BlockedQueries
 }
 
-/** `ready()` has still to be awaited. */
+/** The caller must still await `ready()`. */
 export function buildApp(context: RouteContext, resources: Resources): FastifyInstance {
   const { keys, streams, waiters, cluster, consul, setLogLevel = () => {} } = resources
   return baseApp().register(async (app) => {
     enforceDeclarations(app, context)
     app.setErrorHandler((error, request, reply) => {
-      if (error instanceof AccessUnconfirmed) return replyWithError(reply, unconfirmedAnswer(context.member))
-      if (!(error instanceof Refused)) throw error
+      if (error instanceof AccessUnconfirmed) return replyWithError(reply, unconfirmedResponse(context.member))
+      if (!(error instanceof KeyApiError)) throw error
       const pairs = [
         ...errorPairs(context.member, error.index),
         ...(error.status === 401 ? denialPairs(request.permit.caller) : []),
       ]
       replyWithError(reply, { status: error.status, pairs, body: error.body })
     })
-    app.register(named(keysRoutes), { ...context, keys })
-    app.register(named(authRoutes), { ...context, prefix: '/v2/auth' })
-    app.register(named(memberRoutes), context)
-    app.register(named(statsRoutes), context)
-    app.register(named(healthRoutes), context)
-    app.register(named(debugRoutes), context)
-    app.register(named(logLevelRoutes), { setLogLevel })
-    app.register(named(changeRoutes), { ...context, streams })
-    app.register(named(statusRoutes), context)
-    if (cluster !== undefined) app.register(named(clusterReportRoutes), { cluster })
-    app.register(named(clientRoutes), context)
-    app.register(named(exportRoutes), context)
-    app.register(named(snapshotRoutes), context)
-    app.register(named(storeIndexRoutes), context)
-    app.register(named(currentUserRoutes), context)
-    app.register(named(accessRoutes), context)
-    app.register(named(purgeRoutes), context)
-    if (consul !== undefined) app.register(named(consulRoutes), { ...context, ...consul, waiters, prefix: '/v1' })
-    if (resources.console !== undefined) app.register(named(consoleRoutes), resources.console)
+    app.register(withDisplayName(keysRoutes), { ...context, keys })
+    app.register(withDisplayName(authRoutes), { ...context, prefix: '/v2/auth' })
+    app.register(withDisplayName(memberRoutes), context)
+    app.register(withDisplayName(statsRoutes), context)
+    app.register(withDisplayName(healthRoutes), context)
+    app.register(withDisplayName(debugRoutes), context)
+    app.register(withDisplayName(logLevelRoutes), { setLogLevel })
+    app.register(withDisplayName(changeRoutes), { ...context, streams })
+    app.register(withDisplayName(statusRoutes), context)
+    if (cluster !== undefined) app.register(withDisplayName(clusterReportRoutes), { cluster })
+    app.register(withDisplayName(clientRoutes), context)
+    app.register(withDisplayName(exportRoutes), context)
+    app.register(withDisplayName(snapshotRoutes), context)
+    app.register(withDisplayName(storeIndexRoutes), context)
+    app.register(withDisplayName(currentUserRoutes), context)
+    app.register(withDisplayName(accessRoutes), context)
+    app.register(withDisplayName(purgeRoutes), context)
+    if (consul !== undefined)
+      app.register(withDisplayName(consulRoutes), { ...context, ...consul, waiters, prefix: '/v1' })
+    if (resources.console !== undefined) app.register(withDisplayName(consoleRoutes), resources.console)
     if (resources.legacyEndpoints)
-      app.register(named(legacyClusterRoutes), context).register(named(moduleRoutes), context)
+      app.register(withDisplayName(legacyClusterRoutes), context).register(withDisplayName(moduleRoutes), context)
   })
 }
 
-/** fastify searches all loaded modules for a plugin without this name, twice. In a large program that slows the start of an embedded member. */
-function named<Plugin extends { readonly name: string }>(plugin: Plugin): Plugin {
+/**
+ * If a plugin has no display name, fastify searches all loaded modules for it, twice. In a large program that slows the start of an
+ * embedded member.
+ */
+function withDisplayName<Plugin extends { readonly name: string }>(plugin: Plugin): Plugin {
   return Object.assign(plugin, { [Symbol.for('fastify.display-name')]: plugin.name })
 }

@@ -1,4 +1,4 @@
-/** A fastify instance without routes, which answers errors, unknown paths and wrong methods as etcd does. */
+/** A fastify instance without routes, which responds to errors, unknown paths and wrong methods as etcd does. */
 
 import { METHODS } from 'node:http'
 import Fastify, { type FastifyInstance } from 'fastify'
@@ -12,7 +12,7 @@ import { compileValidator, parseQuery } from './validation.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** Other methods at this path go to its plugin's handler of unknown paths, instead of getting status 405. */
+    /** If set, other methods on this path go to the plugin's not-found handler, instead of getting status 405. */
     readonly passesOtherMethods?: boolean
   }
 }
@@ -22,11 +22,11 @@ const V3 = /^\/v3(alpha|beta)?([/?]|$)/
 const NO_V3 =
   "muster has no v3 API. It serves etcd's v2 API: use /v2/keys, a v2 client, or etcdctl with ETCDCTL_API=2.\n"
 
-/** It never listens: `connections/listeners.ts` does, and requests come in through `app.routing`. */
+/** The instance never listens itself. `connections/listeners.ts` does, and passes requests in through `app.routing`. */
 export function baseApp(): FastifyInstance {
   const app = Fastify({
     exposeHeadRoutes: false,
-    // A member that loads its data may hold up the loop for long.
+    // A member that is loading its data may block the event loop for a long time.
     pluginTimeout: 0,
     routerOptions: {
       maxParamLength: HTTP_LIMITS.headBytesMax,
@@ -36,7 +36,7 @@ export function baseApp(): FastifyInstance {
       compilersFactory: { buildValidator: () => compileValidator, buildSerializer: () => () => serialize } as never,
     },
   })
-  // `app.all` then means every method. fastify has a rule of its own for the body of a QUERY.
+  // Register every method, so that `app.all` covers them all. QUERY is overridden because fastify has special rules for its body.
   for (const method of METHODS) {
     if (method === 'QUERY' || !app.supportedMethods.includes(method))
       app.addHttpMethod(method, { overrideExisting: true })
@@ -44,9 +44,9 @@ export function baseApp(): FastifyInstance {
   app.removeAllContentTypeParsers()
   const methodsAt = trackMethods(app)
   app.addHook('onRequest', (request, reply, done) => {
-    // With a serializer, fastify adds no charset to the type. Some clients compare it as a whole.
+    // With a serializer, fastify adds no charset to the content type. Some clients compare the whole header.
     reply.serializer(serialize)
-    // fastify would answer a malformed type with 415. Routes judge it themselves, by `request.raw.headers`.
+    // fastify would reject a malformed content type with 415. Routes check it themselves, using `request.raw.headers`.
     const type = request.raw.headers['content-type']
     if (type !== undefined && type !== FORM && type !== JSON_TYPE) request.headers = { 'content-type': undefined }
     const allowed = request.is404 ? methodsAt(request.url) : undefined
@@ -60,7 +60,7 @@ export function baseApp(): FastifyInstance {
   app.setNotFoundHandler(({ url }, reply) => replyNotFound(reply, V3.test(url) ? NO_V3 : ''))
   app.setErrorHandler((error, _request, reply) => {
     if (!(error instanceof HttpError)) return failReply(reply, error)
-    // etcd does not tell it to those whom it refuses.
+    // etcd does not send the cluster id to unauthorized clients.
     if (error.status === 401) reply.removeHeader('x-etcd-cluster-id')
     const body = `{"message":${jsonString(error.message)}}`
     replyWithError(reply, { status: error.status, pairs: ['Content-Type', JSON_TYPE], body })
@@ -72,7 +72,10 @@ function serialize(payload: unknown): string {
   return typeof payload === 'string' ? payload : `${JSON.stringify(payload)}\n`
 }
 
-/** fastify knows no 405. @returns what finds the methods of a path, in the order in which they were registered. */
+/**
+ * Tracks each path's methods, because fastify has no support for status 405.
+ * @returns A function that finds the methods of a path, in the order in which they were registered.
+ */
 function trackMethods(app: FastifyInstance): (url: string) => readonly string[] | undefined {
   const paths = new Map<string, { readonly pattern: RegExp; readonly methods: readonly string[] }>()
   app.addHook('onRoute', ({ url, method, config }) => {

@@ -1,4 +1,4 @@
-/** What the routes of one server share. Every plugin gets it as its options. */
+/** The state that all routes of one server share. Every plugin gets it as its options. */
 
 import type { Log } from '../../platform/logger.ts'
 import type { RequestMeter } from '../../platform/metrics.ts'
@@ -6,8 +6,8 @@ import type { Audit } from '../access/audit.ts'
 import type { Guard } from '../access/guard.ts'
 import type { ClientTable } from '../clients/client-table.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
-import type { LargeWork } from '../keys/large-work.ts'
-import type { Slices } from '../keys/slices.ts'
+import type { LargeWriteQueue } from '../keys/large-write-queue.ts'
+import type { TimeSlicer } from '../keys/time-slicer.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
 
@@ -23,15 +23,15 @@ export interface RouteContext {
   readonly meter: RequestMeter
   /** muster's own version. */
   readonly version: string
-  /** Where long answers are rendered. */
-  readonly slices: Slices
-  /** For writes and quorum reads that wait for their answer. */
+  /** Schedules the rendering of long responses. */
+  readonly slices: TimeSlicer
+  /** Limits the writes and quorum reads in flight. */
   readonly inFlight: SharedLimit
   readonly budget: SharedLimit
   readonly clients: ClientTable
-  /** Makes a limit of that size, whose refusals are counted. */
-  readonly share: (limit: keyof HttpLimits) => SharedLimit
-  readonly large: LargeWork
+  /** Creates a `SharedLimit` for one of the `HttpLimits`. Its refusals are recorded in `clients`. */
+  readonly createLimit: (limit: keyof HttpLimits) => SharedLimit
+  readonly large: LargeWriteQueue
   /** Aborted when the server closes. */
   readonly closing: AbortSignal
 }

@@ -1,12 +1,12 @@
-/** What every route declares in its `config`, and the hooks that hold requests to it. */
+/** The settings that every route declares in its `config`, and the hooks that enforce them. */
 
 import type { FastifyInstance, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify'
 import type { Access, Caller } from '../access/caller.ts'
 import { denialPairs } from '../access/denial.ts'
 import type { Permit } from '../access/permit.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
-import type { LargeWork } from '../keys/large-work.ts'
-import { UNCONFIRMED_TEXT } from '../keys/reply.ts'
+import type { LargeWriteQueue } from '../keys/large-write-queue.ts'
+import { UNCONFIRMED_TEXT } from '../keys/responses.ts'
 import { readBody } from '../request/body.ts'
 import { parseBoundedJson } from '../request/bounded-json.ts'
 import type { RouteContext } from './context.ts'
@@ -16,35 +16,42 @@ import { addHeaders } from './reply.ts'
 declare module 'fastify' {
   interface FastifyContextConfig {
     /**
-     * Who may call the route while authentication is enabled. Beside the levels of `Access`:
-     * - `anyone`: no login is looked at.
-     * - `perKey`: the handler refuses, by `request.permit`. Only for `/v2`, where a wrong parameter is reported before a wrong login.
+     * Who may call the route while authentication is enabled. In addition to the levels of `Access`:
+     * - `anyone`: credentials are not checked.
+     * - `perKey`: the handler checks access itself, with `request.permit`. Only for `/v2`, where an invalid parameter is reported before
+     * invalid credentials.
      */
     readonly access: Access | 'anyone' | 'perKey'
-    /** What `access` is instead with `--require-login`. */
+    /** Replaces `access` when `--require-login` is set. */
     readonly lockedTo?: Access
-    /** The route changes something without an entry of the log, so no fence protects it. The member catches up before it admits a request. */
+    /** The route makes a change without a Raft log entry, so no fence protects it. The member catches up before it authorizes a request. */
     readonly isUnlogged?: true
-    /** With 0 a body is thrown away unread. */
+    /** If 0, a body is discarded unread. */
     readonly bodyBytesMax: number
-    /** For all its bodies together, instead of the server's. A flood of large values then does not lock the route out. */
+    /**
+     * A separate limit on the total size of this route's bodies, instead of the server's. A flood of large values then cannot lock out the
+     * route.
+     */
     readonly budget?: SharedLimit
   }
   interface FastifyRequest {
     /** Not set where `access` is `anyone`. */
     permit: Permit
-    /** The holder of the permit. */
+    /** The caller as of the last time that the permit's checks passed. */
     readonly caller: Caller
   }
 }
 
-/** The options of the most common kinds of route. None takes a body. */
+/** The options of the most common kinds of route. None of them accepts a body. */
 export const FOR_ANYONE = { config: { access: 'anyone', bodyBytesMax: 0 } } as const
 export const FOR_OBSERVERS = { config: { ...FOR_ANYONE.config, lockedTo: 'user' } } as const
 export const FOR_BACKUPS = { config: { access: 'backup', bodyBytesMax: 0 } } as const
 export const FOR_ROOT = { config: { access: 'root', bodyBytesMax: 0 } } as const
 
-/** `request.body` becomes Latin-1 text, or the parsed JSON where the route has a schema for it. */
+/**
+ * Installs the hooks that enforce each route's `config`. `request.body` becomes Latin-1 text, or parsed JSON if the route has a body
+ * schema.
+ */
 export function enforceDeclarations(app: FastifyInstance, { guard, budget, large, requireLogin }: RouteContext): void {
   app.decorateRequest('permit')
   app.decorateRequest('caller', {
@@ -62,7 +69,7 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
     if (route.url.startsWith('/muster/v1/') && route.schema === undefined) {
       throw new Error(`${route.method} ${route.url} must have a schema, from which docs/openapi.yaml is made`)
     }
-    if (route.schema?.body !== undefined) append(route, 'preValidation', waitForTurn(large), parseBody)
+    if (route.schema?.body !== undefined) append(route, 'preValidation', queueLargeBodies(large), parseBody)
     if (access === 'anyone') return
     const grant = (request: FastifyRequest, caller: Caller): boolean => {
       request.permit = guard.permit(caller)
@@ -71,19 +78,20 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
     const admit: onRequestHookHandler = (request, reply, done) => {
       if (request.permit?.isValid()) return done()
       guard.identify(request.raw, (caller) => {
-        caller.asksWhy = request.headers['x-muster-login'] === 'explain'
+        caller.wantsDenialReason = request.headers['x-muster-login'] === 'explain'
         if (grant(request, caller) || access === 'perKey') return done()
-        const decide = (reconsidered: Caller): void => {
-          if (grant(request, reconsidered)) return done()
+        const decide = (caughtUpCaller: Caller): void => {
+          if (grant(request, caughtUpCaller)) return done()
           const now = request.permit.caller
           const rejection = now.rejection(access)
           if (rejection instanceof Rejection && rejection.reason === 'unauthorized')
             addHeaders(reply, denialPairs(now, access))
           done(rejection)
         }
-        // No role opens such a route to guests. And whoever looks into an outage has to be asked for a login.
+        // Catching up cannot help: no role opens such a route to guests. Also, an operator who investigates an outage must get a 401 that
+        // prompts for a login.
         if (access !== 'writer' && guard.isAnonymous(caller)) decide(caller)
-        else void guard.reconsider(caller).then((now) => request.socket.destroyed || decide(now))
+        else void guard.reidentifyAfterCatchUp(caller).then((now) => request.socket.destroyed || decide(now))
       })
     }
     if (access !== 'perKey') append(route, 'onRequest', admit)
@@ -92,12 +100,12 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
         if (!(await guard.catchUp())) throw new HttpError(503, UNCONFIRMED_TEXT)
       })
     }
-    // A body or another hook may have taken time, and rights may be lost meanwhile.
+    // Check again: permissions may have been revoked while the body was read or another hook ran.
     append(route, 'preHandler', admit)
   })
 }
 
-/** Reads a body within its route's bound. */
+/** Reads a request body, subject to its route's limits. */
 export function receiveBody(
   request: FastifyRequest,
   shared: SharedLimit,
@@ -111,23 +119,23 @@ export function receiveBody(
     )
 }
 
-/** A hook that lets only a few large bodies be worked on at a time. */
-export function waitForTurn(large: LargeWork): onRequestHookHandler {
+/** Returns a hook that queues requests with large bodies, so that only a few are processed at a time. */
+export function queueLargeBodies(large: LargeWriteQueue): onRequestHookHandler {
   return (request, reply, done) =>
     large.add(reply.raw, bodyOf(request).length, done, (limit) => done(new Rejection(limit)))
 }
 
-/** As it was received, one character for each byte. */
+/** Returns the body as received, with one character per byte. */
 export function bodyOf({ body }: FastifyRequest): string {
   return (body as string | undefined) ?? ''
 }
 
-/** As it was received, without `?`. */
+/** Returns the raw query string, without `?`. */
 export function queryOf({ url }: FastifyRequest): string {
   return url.includes('?') ? url.slice(url.indexOf('?') + 1) : ''
 }
 
-/** What the star of the route's path stands for. */
+/** Returns the part of the path that the route's wildcard matched. */
 export function wildcardOf({ params }: FastifyRequest): string | undefined {
   return (params as { readonly '*'?: string })['*']
 }

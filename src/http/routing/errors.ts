@@ -1,7 +1,7 @@
 /** The errors that routes and their hooks throw. */
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 
-/** Thrown by a route. It is answered as `{"message":…}`, unless the route's plugin has another form for errors. */
+/** Thrown by a route. The response body is `{"message":…}`, unless the route's plugin has another error format. */
 export class HttpError extends Error {
   readonly status: number
 
@@ -21,7 +21,7 @@ const REJECTIONS = {
   invalid: [400, 'the request does not match its schema'],
 } as const
 
-/** A request breaks what its route has declared. Each API has its own words for that. */
+/** A request violates its route's declared access, limits or schema. Each API translates it into its own error format. */
 export class Rejection extends HttpError {
   readonly reason: keyof typeof REJECTIONS
 
@@ -31,10 +31,10 @@ export class Rejection extends HttpError {
   }
 }
 
-/** Instead of a denial, where this member may lack the latest users, roles and tokens. Only Consul's API has other words for it. */
+/** Thrown instead of a denial when this member may lack the latest users, roles and tokens. Only Consul's API has its own format for it. */
 export class AccessUnconfirmed extends Error {}
 
-/** Puts the rejections of a plugin's routes into other words. Where `reword` returns nothing, the usual ones stay. */
+/** Translates each `Rejection` in a plugin's routes into another error. If `reword` returns undefined, the original error is used. */
 export function rewordRejections(
   app: FastifyInstance,
   reword: (rejection: Rejection, request: FastifyRequest) => Error | undefined,

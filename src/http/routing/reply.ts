@@ -1,19 +1,19 @@
-/** What routes answer with, where returning a value is not enough. */
+/** Helpers for routes that need more control over the response than returning a value gives. */
 
 import { AssertionError } from 'node:assert'
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import { type Answer, STALE_HEADER } from '../keys/reply.ts'
+import { type BufferedResponse, STALE_HEADER } from '../keys/responses.ts'
 import type { MemberPort } from '../ports.ts'
 import { hasBody } from '../request/has-body.ts'
 import { failRequest } from '../response/internal-errors.ts'
 import { NOT_FOUND, sendEarly, TEXT_PAIRS } from '../response/send.ts'
 
-export function addHeaders(reply: FastifyReply, pairs: Answer['pairs']): void {
+export function addHeaders(reply: FastifyReply, pairs: BufferedResponse['pairs']): void {
   for (let at = 0; at < pairs.length; at += 2) reply.header(pairs[at] as string, pairs[at + 1])
 }
 
-/** For a plugin whose reads are answered from this member's own copy. */
+/** Adds the staleness header to a plugin's GET responses. For plugins that read this member's local data. */
 export function markStaleReads(app: FastifyInstance, member: MemberPort): void {
   app.addHook('preHandler', ({ method }, { raw }, done) => {
     if (method === 'GET' && member.freshness.isStale) raw.setHeader(STALE_HEADER, member.freshness.ageMs)
@@ -21,20 +21,23 @@ export function markStaleReads(app: FastifyInstance, member: MemberPort): void {
   })
 }
 
-export function replyWith(reply: FastifyReply, { status, pairs, body }: Answer): void {
+export function replyWith(reply: FastifyReply, { status, pairs, body }: BufferedResponse): void {
   addHeaders(reply, pairs)
   reply.code(status).send(body)
 }
 
-/** A connection that ends with an error still receives the rest of the body, or the client could lose the answer. */
-export function replyWithError(reply: FastifyReply, answer: Answer): void {
+/**
+ * Sends an error. If the connection closes afterwards, the rest of the request body is still received, or the client could lose the
+ * response.
+ */
+export function replyWithError(reply: FastifyReply, result: BufferedResponse): void {
   const isLast = reply.hasHeader('connection') || !reply.raw.shouldKeepAlive
-  if (!isLast || !hasBody(reply.request.raw) || reply.request.body !== undefined) return replyWith(reply, answer)
-  const kept = ['X-Etcd-Cluster-Id', 'X-Muster-Denial'].filter(
-    (name) => reply.hasHeader(name) && !answer.pairs.includes(name),
+  if (!isLast || !hasBody(reply.request.raw) || reply.request.body !== undefined) return replyWith(reply, result)
+  const keptHeaders = ['X-Etcd-Cluster-Id', 'X-Muster-Denial'].filter(
+    (name) => reply.hasHeader(name) && !result.pairs.includes(name),
   )
-  const pairs = [...answer.pairs, ...kept.flatMap((name) => [name, `${reply.getHeader(name)}`])]
-  stream(reply, (response) => sendEarly(response, answer.status, pairs, answer.body))
+  const pairs = [...result.pairs, ...keptHeaders.flatMap((name) => [name, `${reply.getHeader(name)}`])]
+  stream(reply, (response) => sendEarly(response, result.status, pairs, result.body))
 }
 
 export function replyNotFound(reply: FastifyReply, advice = ''): void {
@@ -46,7 +49,7 @@ export function replyNotAllowed(reply: FastifyReply, allowed: readonly string[])
   replyWith(reply, { status: 405, pairs: TEXT_PAIRS, body: 'Method Not Allowed\n' })
 }
 
-/** Takes the raw response, for an answer that is written bit by bit. */
+/** Takes the raw response over from fastify, so that it can be written directly. */
 export function stream(reply: FastifyReply, write: (response: ServerResponse) => void): void {
   try {
     write(reply.hijack().raw)

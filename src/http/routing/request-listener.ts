@@ -1,7 +1,8 @@
 /**
- * The request listener: what every request meets first.
+ * The first handler of every `node:http` request. It handles protocol errors, CORS, CSRF, OPTIONS, and invalid or unclean paths (400 and
+ * 301).
  *
- * Owns: the rules of HTTP, CORS, OPTIONS, odd paths (400 and 301). fastify gets the rest, with a clean path.
+ * All other requests go to fastify, with a clean path.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -14,16 +15,20 @@ import { EtcdResponse } from '../response/etcd-response.ts'
 import { failRequest } from '../response/internal-errors.ts'
 import { send, sendEarly, sendHead, TEXT_PAIRS } from '../response/send.ts'
 
-/** Serves one request, or hands it on. */
-export type Listener = (request: IncomingMessage, response: ServerResponse) => void
+/** Serves one request, or passes it on. */
+export type HttpListener = (request: IncomingMessage, response: ServerResponse) => void
 
-/** Builds the listener. @param rest fastify's handler. @param isClosing Whether connections shall end after their answer. */
-export function requestListener(cors: Cors, rest: Listener, isClosing: () => boolean): Listener {
-  const serve: Listener = (request, response) => {
+/**
+ * Builds the listener.
+ * @param next fastify's handler.
+ * @param isClosing Whether connections must close after their response.
+ */
+export function requestListener(cors: Cors, next: HttpListener, isClosing: () => boolean): HttpListener {
+  const serve: HttpListener = (request, response) => {
     if (isClosing()) response.shouldKeepAlive = false
-    const breach = protocolErrorOf(request)
-    if (breach !== undefined) {
-      sendRefused(response, breach)
+    const violation = protocolErrorOf(request)
+    if (violation !== undefined) {
+      sendProtocolError(response, violation)
       return
     }
     const pairs = cors.pairs(request)
@@ -34,7 +39,7 @@ export function requestListener(cors: Cors, rest: Listener, isClosing: () => boo
     }
     const url = request.url ?? '/'
     if (url === '*') {
-      sendStar(response, request.method === 'OPTIONS')
+      respondToAsterisk(response, request.method === 'OPTIONS')
       return
     }
     const target = parseTarget(url)
@@ -45,15 +50,15 @@ export function requestListener(cors: Cors, rest: Listener, isClosing: () => boo
     }
     switch (target.kind) {
       case 'bad':
-        sendRefused(response, BAD_REQUEST)
+        sendProtocolError(response, BAD_REQUEST)
         return
       case 'moved':
-        sendMoved(request, response, target.location, target.html)
+        sendRedirect(request, response, target.location, target.html)
         return
       case 'path': {
         const { path, query } = target
-        if (url.charCodeAt(0) !== 47 || /[%#]/.test(url)) request.url = routed(path, query)
-        rest(request, response)
+        if (url.charCodeAt(0) !== 47 || /[%#]/.test(url)) request.url = toRouterUrl(path, query)
+        next(request, response)
       }
     }
   }
@@ -66,14 +71,14 @@ export function requestListener(cors: Cors, rest: Listener, isClosing: () => boo
   }
 }
 
-/** The target as the router finds it: `%2F` is a slash like any other. */
-function routed(path: string, query: string): string {
+/** Re-encodes the decoded target for the router, so that `%2F` acts as an ordinary slash. */
+function toRouterUrl(path: string, query: string): string {
   const clean = encodeURI(path).replace(/[?#]/g, encodeURIComponent)
   return query === '' ? clean : `${clean}?${query}`
 }
 
-/** As etcd's HTTP library answers what it cannot accept: no headers of ours, and the connection closes. */
-function sendRefused(response: ServerResponse, { status, reason, body }: ProtocolError): void {
+/** Rejects a request as etcd's HTTP library does: without our usual headers, and closing the connection. */
+function sendProtocolError(response: ServerResponse, { status, reason, body }: ProtocolError): void {
   response.sendDate = false
   response.shouldKeepAlive = false
   response.removeHeader('Transfer-Encoding')
@@ -81,8 +86,8 @@ function sendRefused(response: ServerResponse, { status, reason, body }: Protoco
   response.end(body)
 }
 
-/** The target `*` is the server itself: there is nothing to it but OPTIONS. */
-function sendStar(response: ServerResponse, isOptions: boolean): void {
+/** The target `*` refers to the server itself, and supports only OPTIONS. */
+function respondToAsterisk(response: ServerResponse, isOptions: boolean): void {
   const date = ['Date', httpDate()]
   response.sendDate = false
   if (isOptions) {
@@ -95,7 +100,7 @@ function sendStar(response: ServerResponse, isOptions: boolean): void {
   response.end()
 }
 
-function sendMoved(request: IncomingMessage, response: ServerResponse, location: string, html: string): void {
+function sendRedirect(request: IncomingMessage, response: ServerResponse, location: string, html: string): void {
   request.resume()
   const isGet = request.method === 'GET'
   if (!isGet && request.method !== 'HEAD') {

@@ -1,7 +1,8 @@
 /**
- * Parts of the schemas of routes under `/muster/v1`. `scripts/openapi.ts` makes their part of `docs/openapi.yaml` from them.
+ * Building blocks for the schemas of the routes under `/muster/v1`. `scripts/openapi.ts` generates their part of `docs/openapi.yaml` from
+ * them.
  *
- * A schema with a `title` gets that name in the document. Its `$comment` is what a client reads who breaks it.
+ * A schema's `title` becomes its name in that document. Its `$comment` is the error message for a client that violates it.
  */
 
 import type {} from 'fastify'
@@ -22,7 +23,7 @@ export function integer(minimum: number, maximum = Number.MAX_SAFE_INTEGER): obj
   return { type: 'integer', minimum, maximum }
 }
 
-/** Refuses unknown fields: a misspelt condition must not pass for none. */
+/** An object schema that rejects unknown fields, so that a misspelled condition is not silently ignored. */
 export function closedObject(properties: object, ...required: string[]): object {
   return { type: 'object', additionalProperties: false, ...(required.length > 0 && { required }), properties }
 }
@@ -33,7 +34,7 @@ export function responseOf(description: string, shapes: readonly string[], type 
   return { description, content: { [type]: { schema: anyOf.length === 1 ? anyOf[0] : { anyOf } } } }
 }
 
-/** The same with the headers of `/v2/keys`. */
+/** Like `responseOf`, with the headers of `/v2/keys`. */
 export function indexedResponseOf(description: string, shapes: readonly string[], type = JSON_TYPE): object {
   const names = {
     'X-Etcd-Cluster-Id': 'ClusterId',
@@ -45,7 +46,7 @@ export function indexedResponseOf(description: string, shapes: readonly string[]
   return { ...responseOf(description, shapes, type), headers: Object.fromEntries(headers) }
 }
 
-/** A thrown `Refused` is a `KeyError`, and an `HttpError` is a `Refusal`. */
+/** Refers to error responses in the OpenAPI document: 'KeyError' for a thrown `KeyApiError`, and 'Refusal' for an `HttpError`. */
 export function errorResponses(name: 'KeyError' | 'Refusal', ...statuses: number[]): object {
   return Object.fromEntries(statuses.map((status) => [status, { $ref: `#/components/responses/${name}` }]))
 }

@@ -1,4 +1,4 @@
-/** Checks queries and bodies against the schemas of their routes, and says in plain words what is wrong. */
+/** Validates queries and bodies against the schemas of their routes, and produces readable error messages. */
 
 import { parse } from 'node:querystring'
 import { Ajv, type ErrorObject, type Options, type SchemaObject, type ValidateFunction } from 'ajv'
@@ -10,9 +10,9 @@ const OPTIONS: Options = {
   allowUnionTypes: true,
   useDefaults: true,
   formats: { 'utf-8': (text) => text.isWellFormed() },
-  // Lengths are counted as the store counts them.
+  // Count string lengths in UTF-16 code units, as the store does.
   unicode: false,
-  // Errors then have their schema, which `describe` quotes.
+  // Errors then include their schema, which `describeError` uses.
   verbose: true,
   // The tests check the schemas themselves, as a part of docs/openapi.yaml.
   meta: false,
@@ -20,7 +20,10 @@ const OPTIONS: Options = {
   logger: false,
 }
 
-/** fastify's own parser leaves a value undecoded if one escape is no UTF-8, so it would name another key than a path does. */
+/**
+ * Replaces fastify's parser, which leaves a value undecoded if one escape is not valid UTF-8. The same text would then name different keys
+ * in a query and in a path.
+ */
 export function parseQuery(text: string): Record<string, unknown> {
   return parse(text, '&', '=', { maxKeys: 0 })
 }
@@ -38,33 +41,33 @@ export function validatorOf(schema: SchemaObject, isQuery: boolean): ReturnType<
     return {
       error: new Rejection(
         'invalid',
-        describe(validate.errors?.[0] as ErrorObject, isQuery ? 'the query' : 'the body'),
+        describeError(validate.errors?.[0] as ErrorObject, isQuery ? 'the query' : 'the body'),
       ),
     }
   }
 }
 
-/** Of a repeated parameter that is no list, the last counts. */
+/** If a parameter that is not an array is repeated, keeps its last value. */
 function keepLast(query: Record<string, unknown>, { properties }: SchemaObject): void {
   for (const [name, value] of Object.entries(query)) {
     if (Array.isArray(value) && properties[name]?.type !== 'array') query[name] = value.at(-1)
   }
 }
 
-/** As in `changes[1]: "value" must be a string, in quotes`. */
-function describe(error: ErrorObject, whole: string): string {
+/** Formats an error such as `changes[1]: "value" must be a string, in quotes`. */
+function describeError(error: ErrorObject, rootName: string): string {
   const steps = error.instancePath
     .replace(/\/(\d+)/g, '[$1]')
     .split('/')
     .slice(1)
   const fault = error.parentSchema?.['type'] === 'object' ? objectFault(error) : fieldFault(error, steps.pop() ?? '')
-  return `${steps.join('.') || whole}: ${fault}`
+  return `${steps.join('.') || rootName}: ${fault}`
 }
 
 function objectFault({ keyword, params, parentSchema = {}, data, message = '' }: ErrorObject): string {
   if (keyword === 'type') return 'expected an object'
   if (keyword === 'discriminator') return `"${params['tag']}" must be ${parentSchema['$comment']}`
-  // Before a missing field, which may only be misspelt.
+  // Report an unknown field before a missing one, since it may be a misspelling of the missing field.
   const known = Object.keys(parentSchema['properties'])
   const unknown = Object.keys(data as object).find((name) => !known.includes(name))
   if (unknown !== undefined) return `unknown field "${unknown.slice(0, 40)}"; expected ${known.join(', ')}`

@@ -36,7 +36,7 @@ export class GuestServices implements ServiceSource {
       onChange(isStructural, names)
     }
     signal.addEventListener('abort', catalog.listen(changed), { once: true })
-    void catalog.current().then(() => changed())
+    void catalog.sync().then(() => changed())
   }
 
   get index(): number | undefined {

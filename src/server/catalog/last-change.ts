@@ -3,7 +3,7 @@
  *
  * The result may be too late, which costs a client one needless answer. It is never too early, which would leave a client waiting with old values.
  */
-import { covers, type KeyRange, nodeAt, subtreeOf, topsOf } from '../../http/consul/key-range.ts'
+import { covers, type KeyRange, nodeAt, subtreeOf, topLevelNodes } from '../../http/consul/key-range.ts'
 import { levelRaisedAt } from '../../store/commands/feature-level.ts'
 import { type Event, isRemoval } from '../../store/events/event.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
@@ -35,7 +35,7 @@ function latestInTree({ tree, members }: StateMachine, range: KeyRange): number 
   // Before the level was raised, a directory did not note that something was removed from it.
   let latest = Math.max(levelRaisedAt(tree), afterLastRestore(members), lastRemovalAround(tree, range))
   let visited = 0
-  for (const top of topsOf(tree, range)) {
+  for (const top of topLevelNodes(tree, range)) {
     for (const { modifiedIndex } of subtreeOf(top, range)) {
       visited += 1
       if (latest === UNKNOWN || visited > VISITED_MAX) return UNKNOWN

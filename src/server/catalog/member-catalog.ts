@@ -91,7 +91,7 @@ export class MemberCatalog implements CatalogPort {
     return this.#version
   }
 
-  current(): Promise<void> {
+  sync(): Promise<void> {
     this.#wasAsked = true
     if (this.#idleTimer === undefined) {
       this.#idleTimer = setInterval(() => this.#dropIfIdle(), IDLE_MS).unref()

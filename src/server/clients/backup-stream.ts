@@ -6,7 +6,7 @@
  */
 import { setTimeout as rest } from 'node:timers/promises'
 import { writeSnapshot } from '../../disk/backup/format.ts'
-import type { SavedState } from '../../http/ports.ts'
+import type { BackupStream } from '../../http/ports.ts'
 import type { Driver } from '../../replica/driver.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -25,7 +25,7 @@ export interface SavingParts {
 }
 
 /** Opens the state, at least as new as everything applied when it was called. */
-export async function openSavedState(parts: SavingParts): Promise<SavedState> {
+export async function openSavedState(parts: SavingParts): Promise<BackupStream> {
   const { driver, replica, clock, clusterId, name: member, version } = parts
   const { marks, chunks, release } = await driver.openState()
   const index = marks.storeIndex

@@ -8,18 +8,18 @@ import type { MemberJson, StoreStatsJson } from '../../api.ts'
 import type { DiskUsage } from '../../disk/usage.ts'
 import type {
   AlarmView,
+  BackupStream,
+  ClusterRefusal,
+  ClusterRenewResult,
+  ClusterWriteResult,
   ConsensusPort,
   FollowerStats,
   MemberChangesPort,
   MemberPort,
   PeerTraffic,
   RaftView,
-  Refusal,
-  RenewAnswer,
-  SavedState,
   SelfStats,
   StoreView,
-  WriteAnswer,
 } from '../../http/ports.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { Role } from '../../raft/types.ts'
@@ -60,8 +60,8 @@ export interface MemberPortOptions {
   readonly memberChanges: MemberChangesPort
   /** Where the data are. */
   readonly data: DiskUsage
-  readonly openSavedState: () => Promise<SavedState>
-  readonly readPast: MemberPort['readPast']
+  readonly openSavedState: () => Promise<BackupStream>
+  readonly readPast: MemberPort['readHistory']
   readonly freshness: Freshness
 }
 
@@ -77,8 +77,8 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
   readonly metricsText: MemberPort['metricsText']
   readonly #startWallMs: number
   readonly #traffic: TrafficMeter
-  readonly openSavedState: () => Promise<SavedState>
-  readonly readPast: MemberPort['readPast']
+  readonly openSavedState: () => Promise<BackupStream>
+  readonly readHistory: MemberPort['readHistory']
 
   constructor(options: MemberPortOptions) {
     this.clusterId = options.clusterId
@@ -91,7 +91,7 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
     this.metricsText = options.metricsText
     this.#startWallMs = options.clock.wallMs()
     this.openSavedState = options.openSavedState
-    this.readPast = options.readPast
+    this.readHistory = options.readPast
     this.#traffic = new TrafficMeter(
       options.transport.counters.total,
       () => options.clock.monotonicMs(),
@@ -131,14 +131,14 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
     return this.#options.clock.wallMs() + this.#options.time.aheadMs
   }
 
-  write(command: Command, done: (answer: WriteAnswer) => void, author?: string, fence?: Fence): void {
+  write(command: Command, done: (answer: ClusterWriteResult) => void, author?: string, fence?: Fence): void {
     // A refresh makes no event that could have an author.
     const isSigned = author !== undefined && !('refresh' in command && command.refresh)
     const by = isSigned ? { timeMs: this.wallNowMs(), author } : undefined
     this.#options.writes.write({ ...command, by, fence }, done)
   }
 
-  renew(renewal: Renewal, done: (answer: RenewAnswer) => void): void {
+  renew(renewal: Renewal, done: (answer: ClusterRenewResult) => void): void {
     this.#renewals.add(renewal, done)
   }
 
@@ -150,7 +150,7 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
     return this.#replica.members.bindings.data.disks
   }
 
-  quorumRead(done: (refusal: Refusal | undefined) => void): void {
+  quorumRead(done: (refusal: ClusterRefusal | undefined) => void): void {
     this.#replica.quorumRead(done)
   }
 
@@ -234,7 +234,7 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
     }))
   }
 
-  exported(): void {
+  recordExport(): void {
     this.exportedWallMs = this.#options.clock.wallMs()
   }
 }

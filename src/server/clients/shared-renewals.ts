@@ -6,7 +6,7 @@
 
 import assert from 'node:assert'
 import { ErrorCode } from '../../api.ts'
-import type { RenewAnswer } from '../../http/ports.ts'
+import type { ClusterRenewResult } from '../../http/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Renewal } from '../../store/commands/command.ts'
 import { failure } from '../../store/commands/outcome.ts'
@@ -17,7 +17,7 @@ const GATHER_MS = { min: 100, max: 300, partOfTtl: 1 / 100 } as const
 /** With so many characters of paths an entry goes without waiting, so that applying it holds the loop for some milliseconds only. */
 const ENTRY_CHARS = 64 * 1024
 
-type Done = (answer: RenewAnswer) => void
+type Done = (answer: ClusterRenewResult) => void
 
 export class SharedRenewals {
   readonly #replica: Pick<Replica, 'write'>

@@ -4,7 +4,7 @@
  * Owns: rounds of questions. There is one at a time however many want to know, and what it found is shared for a moment. Also: what is told of
  * a member that does not answer, and the way of a hand-over to the leader. Leaves to others: what a member tells of itself (`member-report.ts`).
  */
-import type { ClusterPort, HandOverAnswer } from '../../http/muster/cluster-report.ts'
+import type { ClusterPort, LeaderTransferOutcome } from '../../http/muster/cluster-report.ts'
 import { type PeerClient, PeerClients } from '../../peer/client.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
 import type { PeerReport, ReportPort } from '../../peer/report.ts'
@@ -59,7 +59,7 @@ export class ClusterView implements ClusterPort {
     this.#peers = new PeerClients(parts)
   }
 
-  look(sinceMs: number): Promise<object> {
+  getReport(sinceMs: number): Promise<object> {
     const round = this.#round
     const isFresh = round?.endedMs === undefined || performance.now() - round.endedMs < FRESH_MS
     // A member that has died since the round began must not be reported as running.
@@ -73,7 +73,7 @@ export class ClusterView implements ClusterPort {
     return this.#next.found
   }
 
-  async handOver(from: string | undefined): Promise<HandOverAnswer> {
+  async handOver(from: string | undefined): Promise<LeaderTransferOutcome> {
     const { replica, own } = this.#parts
     const { leader } = replica.roleView
     if (leader === undefined) return { ok: false, reason: 'noLeader' }
@@ -178,6 +178,6 @@ function behindOf(leading: PeerReport | undefined, matchIndex: number | undefine
   return leading.lastIndex - matchIndex
 }
 
-function successionOf(leader: string | null): HandOverAnswer {
+function successionOf(leader: string | null): LeaderTransferOutcome {
   return leader === null ? { ok: false, reason: 'nobody' } : { ok: true, leader }
 }

@@ -8,7 +8,7 @@
 
 import assert from 'node:assert'
 import type { MemberJson } from '../../api.ts'
-import type { Authorize, MemberChangeAnswer, MemberChangesPort } from '../../http/ports.ts'
+import type { Authorize, MemberChangesPort, MembershipChangeResult } from '../../http/ports.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { Log } from '../../platform/logger.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
@@ -63,13 +63,13 @@ export class MemberChanges implements MemberChangesPort {
   update(
     id: string,
     peerUrls: readonly string[],
-    done: (answer: MemberChangeAnswer) => void,
+    done: (answer: MembershipChangeResult) => void,
     authorize: Authorize,
   ): void {
     this.#ask({ kind: 'update', id: memberId(id), peerUrls }, authorize, done)
   }
 
-  remove(id: string, done: (answer: MemberChangeAnswer) => void, authorize: Authorize): void {
+  remove(id: string, done: (answer: MembershipChangeResult) => void, authorize: Authorize): void {
     const { members } = this.#parts.replica.store
     const isKnown = members.get(id) !== undefined
     const objection = isKnown ? this.#objectionToRemoving(memberId(id)) : undefined
@@ -78,7 +78,7 @@ export class MemberChanges implements MemberChangesPort {
   }
 
   /** Authorization needs a majority. It comes after the objections, which explain why there is none. */
-  #ask(request: MemberRequest, authorize: Authorize, done: (answer: MemberChangeAnswer) => void): void {
+  #ask(request: MemberRequest, authorize: Authorize, done: (answer: MembershipChangeResult) => void): void {
     const answered = (answer: MemberChangeResult): void => done(this.#told(request, answer))
     authorize((refusal) => {
       if (refusal === undefined) this.#parts.replica.changeMembers(request, answered)
@@ -93,7 +93,7 @@ export class MemberChanges implements MemberChangesPort {
     })
   }
 
-  #told(request: MemberRequest, answer: MemberChangeResult): MemberChangeAnswer {
+  #told(request: MemberRequest, answer: MemberChangeResult): MembershipChangeResult {
     if (answer.ok) return answer
     if ('condition' in answer) return this.#refuse(request.kind, objectionOf(answer.condition))
     if (answer.refusal === 'lastVoter') return this.#refuse(request.kind, LAST_MEMBER)
@@ -175,7 +175,7 @@ export class MemberChanges implements MemberChangesPort {
   }
 }
 
-type Failed = Extract<MemberChangeAnswer, { readonly reason: 'failed' }>
+type Failed = Extract<MembershipChangeResult, { readonly reason: 'failed' }>
 
 function unsettled(sentence: string): Objection {
   return { sentence, code: 'MUSTER_MEMBERS_UNSETTLED' }

@@ -8,7 +8,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hostname, networkInterfaces } from 'node:os'
 import { consoleHostOf } from '../../http/access/csrf.ts'
-import { onlyHosts } from '../../http/access/host-whitelist.ts'
+import { withHostCheck } from '../../http/access/host-whitelist.ts'
 import { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { Listeners } from '../../http/connections/listeners.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
@@ -68,7 +68,7 @@ export class ConsoleServer {
   async listen(host: string, port: number, names: readonly string[] = []): Promise<URL> {
     await this.#app.ready()
     const hosts = [...ownNames(host), ...names]
-    const listener = onlyHosts(hosts, (request, response) => this.#serve(request, response, hosts))
+    const listener = withHostCheck(hosts, (request, response) => this.#serve(request, response, hosts))
     this.#listeners = new Listeners({ listener, limits: LIMITS, log: this.#log })
     await this.#listeners.listen([new URL(`http://${host.includes(':') ? `[${host}]` : host}:${port}`)])
     return this.#listeners.addresses()[0] as URL
@@ -112,7 +112,7 @@ export class ConsoleServer {
         return
       }
       const { body } = answer
-      const giveBack = (): void => this.#held.give(request.socket, body?.length ?? 0)
+      const giveBack = (): void => this.#held.release(request.socket, body?.length ?? 0)
       if (response.destroyed) giveBack()
       else {
         response.once('close', giveBack)

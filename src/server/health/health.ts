@@ -2,7 +2,7 @@
 
 import type { Database } from '../../disk/database.ts'
 import { readDiskSpace } from '../../disk/usage.ts'
-import { correctDate } from '../../http/response/date.ts'
+import { setClockOffset } from '../../http/response/date.ts'
 import type { PeerIdentity } from '../../peer/options.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -45,7 +45,7 @@ export class Health {
     const { quotaBackendBytes: quotaBytes, eventHistoryBytes } = config
     this.space = new SpaceWatch({ disk, room, replica, log, quotaBytes, eventHistoryBytes, changed })
     this.memory = new MemoryWatch({ memoryBytes, replica, changed })
-    this.time = new ClusterTime(systemClock, replica.alarms, correctDate)
+    this.time = new ClusterTime(systemClock, replica.alarms, setClockOffset)
     this.freshness = new Freshness(replica, systemClock, config.electionTimeoutMs)
     const holdMs = config.holdMassExpiry ? config.holdMassExpiryMs : 0
     this.views = new ViewWarning(replica.alarms)

@@ -42,7 +42,7 @@ export class ServiceCounts {
   }
 
   async take(mayRead?: MayRead): Promise<Census> {
-    await this.#catalog.current()
+    await this.#catalog.sync()
     if (mayRead !== undefined) return this.#count(mayRead)
     const { version } = this.#catalog
     if (this.#last?.version !== version) this.#last = { version, census: this.#count() }

@@ -34,7 +34,7 @@ export function collectBody(
   let isOver = false
   const refuse = (fault: 'too large' | 'too many'): void => {
     isOver = true
-    held.give(socket, bytes)
+    held.release(socket, bytes)
     chunks.length = 0
     request.resume()
     done({ fault })
@@ -46,7 +46,7 @@ export function collectBody(
   request.on('data', (chunk: Buffer) => {
     if (isOver) return
     if (bytes + chunk.length > bytesMax) refuse('too large')
-    else if (!held.take(socket, chunk.length)) refuse('too many')
+    else if (!held.tryAcquire(socket, chunk.length)) refuse('too many')
     else {
       bytes += chunk.length
       chunks.push(chunk)
@@ -60,6 +60,6 @@ export function collectBody(
   request.on('close', () => {
     if (isOver) return
     isOver = true
-    held.give(socket, bytes)
+    held.release(socket, bytes)
   })
 }

@@ -11,7 +11,7 @@ import { Readable } from 'node:stream'
 import type { Dispatcher } from 'undici'
 import type { OwnCluster } from '../../client/failover/own-cluster.ts'
 import { Stranger } from '../../client/transport/failures.ts'
-import { isOfBrowser } from '../../http/access/browsers.ts'
+import { isFromBrowser } from '../../http/access/browsers.ts'
 import { send, sendMessage } from '../../http/response/send.ts'
 import { type ClusterIdentity, parseIdentityHeaders } from '../../platform/cluster-identity.ts'
 import { requestHeaders, responseHeaders, withHostForwarded } from './headers.ts'
@@ -81,7 +81,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
     this.#body = body
     this.#urls = urls
     this.#isWatch = isWatch
-    const raw = isOfBrowser(request.headers) ? withHostForwarded(request.rawHeaders) : request.rawHeaders
+    const raw = isFromBrowser(request.headers) ? withHostForwarded(request.rawHeaders) : request.rawHeaders
     this.#headers = requestHeaders(raw, request.socket.remoteAddress, body?.length ?? 0, port.proxyId)
     const login = request.headers.authorization === undefined ? port.login?.() : undefined
     if (login !== undefined) this.#headers.push('Authorization', login)

@@ -10,7 +10,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Choice, shuffled } from '../../client/failover/choice.ts'
 import { IDENTIFY_HEADER } from '../../client/failover/fetch-identity.ts'
 import { Cors, type CorsOption } from '../../http/access/cors.ts'
-import { onlyHosts } from '../../http/access/host-whitelist.ts'
+import { withHostCheck } from '../../http/access/host-whitelist.ts'
 import { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { Listeners, type MakeSecureServer } from '../../http/connections/listeners.ts'
 import { HTTP_LIMITS, type HttpLimits } from '../../http/limits.ts'
@@ -148,7 +148,7 @@ export class ProxyServer {
       log,
     })
     const forBrowsers = { ownNames: options.ownNames, hasCertificateFor: options.hasCertificateFor, cors: this.#cors }
-    const listener = onlyHosts(options.hostWhitelist ?? [], this.#serve.bind(this), forBrowsers)
+    const listener = withHostCheck(options.hostWhitelist ?? [], this.#serve.bind(this), forBrowsers)
     this.#listeners = new Listeners({ listener, limits: this.#limits, log, makeSecureServer: options.makeSecureServer })
     this.#register()
     void this.#membership.refresh()
@@ -221,7 +221,7 @@ export class ProxyServer {
     let bytes = 0
     response.once('close', () => {
       this.#inFlight -= 1
-      this.#held.give(request.socket, bytes)
+      this.#held.release(request.socket, bytes)
     })
     collectBody(request, this.#limits.bodyBytesMax, this.#held, (answer) => {
       if ('fault' in answer) {
@@ -232,7 +232,7 @@ export class ProxyServer {
       }
       bytes = answer.body?.length ?? 0
       if (response.destroyed) {
-        this.#held.give(request.socket, bytes)
+        this.#held.release(request.socket, bytes)
         bytes = 0
         return
       }

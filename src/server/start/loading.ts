@@ -10,7 +10,7 @@
  */
 
 import { resolve } from 'node:path'
-import { LoadingServer, type Loading as Progress, type Stranded } from '../../http/loading-server.ts'
+import { LoadingServer, type LoadingProgress as Progress, type QuorumlessMember } from '../../http/loading-server.ts'
 import type { MemberPort } from '../../http/ports.ts'
 import type { HttpServer } from '../../http/server.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
@@ -52,7 +52,7 @@ export class Loading {
   #tells = 0
   #telling: NodeJS.Timeout | undefined
   #opening: Promise<LoadingServer | undefined> | undefined
-  #stranded: Stranded | undefined
+  #stranded: QuorumlessMember | undefined
   #isOver = false
 
   constructor(options: LoadingOptions) {
@@ -110,7 +110,7 @@ export class Loading {
       storeIndex: member.store.storeIndex,
       alarms: member.alarms(),
     })
-    this.#stranded = { status, answer: http.answer }
+    this.#stranded = { status, handleRequest: http.handleRequest }
     this.#openOnce()
   }
 

@@ -2,7 +2,7 @@
 import { type IncomingMessage, ServerResponse } from 'node:http'
 import { hostname } from 'node:os'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { onlyHosts } from '../../../src/http/access/host-whitelist.ts'
+import { withHostCheck } from '../../../src/http/access/host-whitelist.ts'
 import { startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer, RawConnection } from '../../support/raw-http.ts'
 
@@ -114,7 +114,9 @@ describe('without a list', () => {
   ])('a browser at %j under the name %s is served: %s', (socket, host, expected) => {
     let isServed = false
     const request = { socket, headers: { host, origin: `http://${host}` }, resume() {} }
-    const listener = onlyHosts([], () => (isServed = true), { hasCertificateFor: (name) => name === 'certified.test' })
+    const listener = withHostCheck([], () => (isServed = true), {
+      hasCertificateFor: (name) => name === 'certified.test',
+    })
     listener(request as unknown as IncomingMessage, new ServerResponse(request as unknown as IncomingMessage))
     expect(isServed).toBe(expected)
   })

@@ -5,7 +5,7 @@ import { hashPassword } from '../../../src/auth/password.ts'
 import { putRole, putToken, putUser } from '../../../src/auth/records.ts'
 import { hashToken, newToken, tokenIdOf } from '../../../src/auth/token-text.ts'
 import { WRITE_ATTEMPTS_MAX } from '../../../src/http/access/permit.ts'
-import { Slices } from '../../../src/http/keys/slices.ts'
+import { TimeSlicer } from '../../../src/http/keys/time-slicer.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
 import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
@@ -203,9 +203,9 @@ describe('a revoked login', () => {
       const { change, set, send } = await start(AS_ROOT)
       // Only a large listing is queued.
       for (let at = 0; at <= 1000; at += 1) set(`/${at}`, '')
-      const { add } = Slices.prototype
-      vi.spyOn(Slices.prototype, 'first').mockReturnValueOnce(false)
-      vi.spyOn(Slices.prototype, 'add').mockImplementationOnce(function (work) {
+      const { add } = TimeSlicer.prototype
+      vi.spyOn(TimeSlicer.prototype, 'first').mockReturnValueOnce(false)
+      vi.spyOn(TimeSlicer.prototype, 'add').mockImplementationOnce(function (work) {
         change(AS_ROOT.revoke, role(SECRET, []))
         set('/db', SECRET)
         add.call(this, work)

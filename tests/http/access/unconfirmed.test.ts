@@ -7,7 +7,7 @@ import { SILENT } from '../../../src/agents/log.ts'
 import { decideSecuring } from '../../../src/auth/enable.ts'
 import { AuthRecords } from '../../../src/auth/records.ts'
 import { hashToken, newToken } from '../../../src/auth/token-text.ts'
-import { CatchUp } from '../../../src/http/access/catch-up.ts'
+import { AuthCatchUp } from '../../../src/http/access/catch-up.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
 import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
@@ -119,7 +119,7 @@ test('DNS starts without a leader, though its user may not read /skydns', async 
 test('all denials share one read at a time, which began after them, and a stale member asks nobody', async () => {
   const reads = []
   const freshness = { isStale: false }
-  const catchUp = new CatchUp({ freshness, healthy: (done) => reads.push(done) })
+  const catchUp = new AuthCatchUp({ freshness, healthy: (done) => reads.push(done) })
   const first = catchUp.confirm()
   await expect.poll(() => reads.length).toBe(1)
   const others = Promise.all(Array.from({ length: 1000 }, () => catchUp.confirm()))

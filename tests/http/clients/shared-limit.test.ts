@@ -13,7 +13,7 @@ const takes = (limit, addresses) => [...addresses].filter((remoteAddress) => lim
 test('beside a client that holds everything, others get a quarter more', () => {
   const limit = new SharedLimit(8)
   expect(takes(limit, 'aaaaaaaaabcd')).toBe('aaaaaaaabc')
-  limit.give({ remoteAddress: 'b' })
+  limit.release({ remoteAddress: 'b' })
   expect(takes(limit, 'ad')).toBe('d')
 })
 
@@ -24,7 +24,7 @@ test('among equals the limit is the limit', () => {
 test('a client with all connections loses its oldest to a newcomer', () => {
   const limit = new ConnectionLimit({ connectionsMax: 4, openFilesMax: Infinity }, SILENT)
   const sockets = [...'aaaaabb'].map((remoteAddress) => Object.assign(new PassThrough(), { remoteAddress }))
-  for (const socket of sockets) limit.take(socket)
+  for (const socket of sockets) limit.admit(socket)
   expect(sockets.map(({ destroyed, remoteAddress }) => (destroyed ? '-' : remoteAddress)).join('')).toBe('-aaa-b-')
   expect(limit.open).toBe(4)
 })

@@ -274,7 +274,7 @@ describe('a limit', () => {
   })
 
   test('of patience: a request that is only half sent is given up', async () => {
-    await restart({ headMsMax: 50, requestMsMax: 100, slowLookMs: 20 })
+    await restart({ headMsMax: 50, requestMsMax: 100, timeoutCheckIntervalMs: 20 })
     const idle = await http.connect()
     await idle.send(requestText('GET', '/version')).answer()
     for (const part of ['GET /v2/ke', 'PUT /v2/keys/k HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nvalue=']) {

@@ -3,7 +3,7 @@
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { inOrder } from '../../../src/http/connections/pipelining.ts'
+import { serializeRequests } from '../../../src/http/connections/pipelining.ts'
 import { NOT_PLAIN } from '../../support/both-ways.ts'
 import { isEtcdInstalled, startEtcd } from '../../support/etcd.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -156,7 +156,7 @@ test('of those who send without end only so much is read, and all of it is answe
   })
   http.on(
     'request',
-    inOrder((_request, response) => {
+    serializeRequests((_request, response) => {
       if (held.length === 0) held.push(response)
       else response.end('x')
     }, 4),

@@ -7,15 +7,15 @@ import {
   decodeUser,
   renderRole,
   renderUser,
-  rolesPieces,
-  userPieces,
-  usersPieces,
+  roleListChunks,
+  userChunks,
+  userListChunks,
 } from '../../../src/http/etcd/auth-json.ts'
-import type { Pieces } from '../../../src/http/keys/pieces.ts'
+import type { Chunks } from '../../../src/http/keys/chunks.ts'
 import { AuthRig, rights, roleInput, userInput } from '../../support/auth-rig.ts'
 import { cases } from '../../support/search.ts'
 
-function whole(pieces: Pieces): string {
+function whole(pieces: Chunks): string {
   let text = ''
   for (;;) {
     const next = pieces.next()
@@ -136,8 +136,8 @@ describe('an answer', () => {
     const user = { user: 'a', hash: 'secret', roles: ['r'] }
     const texts = [
       renderUser(user),
-      whole(userPieces(user, [])),
-      whole(userPieces(user, [{ role: 'r', permissions: rights([]) }])),
+      whole(userChunks(user, [])),
+      whole(userChunks(user, [{ role: 'r', permissions: rights([]) }])),
     ]
     expect(texts.join('')).not.toContain('secret')
     expect(texts[1]).toBe('{"user":"a"}')
@@ -162,7 +162,7 @@ test('a user or a role that goes while all are listed is left out', () => {
     rig.user(name)
     rig.role(name, rights([]))
   }
-  const lists = [usersPieces(rig.records), rolesPieces(rig.records)]
+  const lists = [userListChunks(rig.records), roleListChunks(rig.records)]
   const begun = lists.map((pieces) => pieces.next().value)
   rig.put({ key: 'users/b', value: undefined }, { key: 'roles/b', value: undefined })
   const [users, roles] = lists.map((pieces, at) => JSON.parse(`${begun[at]}${whole(pieces)}`))

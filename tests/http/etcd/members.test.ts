@@ -1,7 +1,7 @@
 /** Changing the members over HTTP: every status, as etcd 3.4 has it. */
 import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { putUser } from '../../../src/auth/records.ts'
-import type { MemberChangeAnswer } from '../../../src/http/ports.ts'
+import type { MembershipChangeResult } from '../../../src/http/ports.ts'
 import { FakeMemberChanges } from '../../support/fake-member-changes.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
@@ -33,7 +33,7 @@ async function said(method: string, path: string, body?: string, type?: string):
 
 const GOOD = '{"peerURLs":["http://b:2380","http://a:2380"],"name":"ignored"}'
 const NOT_THE_FORM = 'the body is not JSON of the form {"peerURLs":["http://host:port"]}'
-const fails = (reason: Extract<MemberChangeAnswer, { ok: false }>['reason']): MemberChangeAnswer =>
+const fails = (reason: Extract<MembershipChangeResult, { ok: false }>['reason']): MembershipChangeResult =>
   reason === 'failed' ? { ok: false, reason, why: 'b (b2) was "away"' } : { ok: false, reason }
 
 describe('POST', () => {

@@ -143,7 +143,7 @@ test('at the end what is under way is answered, with the end announced, and idle
 })
 
 test('a connection on which nothing comes is ended as node:http does it', async () => {
-  const impatient = await startHttp({ limits: { headMsMax: 50, requestMsMax: 50, slowLookMs: 20 } })
+  const impatient = await startHttp({ limits: { headMsMax: 50, requestMsMax: 50, timeoutCheckIntervalMs: 20 } })
   const connection = await impatient.connect()
   expect((await connection.untilClosed()).split('\r\n')[0]).toBe('HTTP/1.1 408 Request Timeout')
   await impatient.close()

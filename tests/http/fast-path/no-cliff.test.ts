@@ -13,7 +13,7 @@ const statusOf = async (connection) => parseAnswer(await connection.answer()).st
 
 describe.for(['tcp', 'tls'] as const)('over %s', (transport) => {
   async function start(limits = {}) {
-    const ways = await startBothWays(transport, { limits: { slowLookMs: 3_600_000, ...limits } })
+    const ways = await startBothWays(transport, { limits: { timeoutCheckIntervalMs: 3_600_000, ...limits } })
     const set = (path, value = 'v') => ways.member.apply({ kind: 'set', path, value, dir: false, refresh: false })
     set('/services/web/a')
     const watchers = (count) => eventually(`${count} watchers`, () => ways.server.watchers === count)
@@ -74,7 +74,7 @@ describe.for(['tcp', 'tls'] as const)('over %s', (transport) => {
   })
 
   test('a body that never comes runs out of time', async () => {
-    const { connection } = await start({ slowLookMs: 20, headMsMax: 300, requestMsMax: 300 })
+    const { connection } = await start({ timeoutCheckIntervalMs: 20, headMsMax: 300, requestMsMax: 300 })
     connection.send(requestText('PUT', '/v2/keys/a', 'value=1').slice(0, -3))
     expect(await connection.untilClosed()).toMatch(/^HTTP\/1.1 408/)
   })

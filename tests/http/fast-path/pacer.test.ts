@@ -9,7 +9,7 @@ test('requests are served in their order: the first at once, then 64 in a pass, 
   const served: number[] = []
   for (const n of all) pacer.add({ proceed: () => void served.push(n) })
   expect(served).toEqual([0])
-  pacer.accepted()
+  pacer.onAccept()
   await nextPass()
   expect(served).toHaveLength(3)
   await nextPass()

@@ -1,12 +1,12 @@
 /** What counts as a plain request, and that everything a little out of the way does not. */
 import { expect, test } from 'vitest'
-import { PlainReader } from '../../../src/http/fast-path/request.ts'
+import { FastPathParser } from '../../../src/http/fast-path/request.ts'
 
 const HEAD = 'Host: a:1\r\nUser-Agent: curl/8\r\nAccept: */*\r\n'
 const FORM = 'Content-Type: application/x-www-form-urlencoded\r\n'
 
 function read(text: string): unknown {
-  return new PlainReader().read(Buffer.from(text, 'latin1'))
+  return new FastPathParser().read(Buffer.from(text, 'latin1'))
 }
 
 test.each([
@@ -30,7 +30,7 @@ test.each([
 })
 
 test('credentials are those of each request, and not those of the one before', () => {
-  const reader = new PlainReader()
+  const reader = new FastPathParser()
   const shown = (line: string) =>
     reader.read(Buffer.from(`GET /v2/keys/a HTTP/1.1\r\n${HEAD}${line}\r\n`))?.authorization
   expect(['Authorization: a\r\n', 'authorization: b\r\n', ''].map(shown)).toEqual(['a', 'b', ''])
@@ -67,7 +67,7 @@ test.each([
 })
 
 test('a head that came before is known again, and no other is taken for it', () => {
-  const reader = new PlainReader()
+  const reader = new FastPathParser()
   const put = (length: number, body: string) =>
     reader.read(Buffer.from(`PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: ${length}\r\n\r\n${body}`))
   expect(put(7, 'value=a')?.body).toBe('value=a')

@@ -1,17 +1,17 @@
 /** JSON, byte for byte. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import type { Chunks } from '../../../src/http/keys/chunks.ts'
 import {
   jsonString,
   jsonTime,
   renderError,
-  renderErrorInPieces,
+  renderErrorInChunks,
   renderEvent,
-  renderEventInPieces,
-  renderFileInPieces,
+  renderEventInChunks,
+  renderFileInChunks,
   renderNode,
 } from '../../../src/http/keys/json.ts'
-import type { Pieces } from '../../../src/http/keys/pieces.ts'
 import { makeEvent } from '../../../src/store/events/event.ts'
 import { Children } from '../../../src/store/tree/children.ts'
 import { makeDirectory, makeFile, viewNode, viewRemoved } from '../../../src/store/tree/node.ts'
@@ -106,7 +106,7 @@ test('an error leaves an empty cause out', () => {
 
 describe('in pieces', () => {
   /** What a socket gets: each piece is turned into bytes alone. */
-  function bytesOf(pieces: Pieces): string {
+  function bytesOf(pieces: Chunks): string {
     const chunks: Buffer[] = []
     for (let next = pieces.next(); ; next = pieces.next()) {
       chunks.push(Buffer.from(next.value))
@@ -123,15 +123,15 @@ describe('in pieces', () => {
       const node = viewNode(makeFile(key, value, 4, 4, 0, 0), 0)
       const prevNode = before === undefined ? undefined : viewNode(makeFile(key, before, 3, 3, 0, 0), 0)
       const event = makeEvent(4, 'set', node, prevNode, false, false)
-      expect(bytesOf(renderEventInPieces(event)) === renderEvent(event)).toBe(true)
+      expect(bytesOf(renderEventInChunks(event)) === renderEvent(event)).toBe(true)
     }
     const file = makeFile(key, value, 3, 4, 10_000, Date.UTC(2026, 10, 21))
-    expect(bytesOf(renderFileInPieces(file, 500)) === `{"action":"get","node":${renderNode(file, 500)}}\n`).toBe(true)
+    expect(bytesOf(renderFileInChunks(file, 500)) === `{"action":"get","node":${renderNode(file, 500)}}\n`).toBe(true)
   })
 
   test.each(values)('so does an error', (value) => {
     const error = [101, 'Compare failed', `[a != ${value}]`, 7] as const
-    expect(bytesOf(renderErrorInPieces(...error)) === renderError(...error)).toBe(true)
+    expect(bytesOf(renderErrorInChunks(...error)) === renderError(...error)).toBe(true)
   })
 })
 

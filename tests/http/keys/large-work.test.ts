@@ -5,7 +5,7 @@ import type { ServerResponse } from 'node:http'
 import { setImmediate as nextPass } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
 import { SharedLimit } from '../../../src/http/clients/shared-limit.ts'
-import { LargeWork } from '../../../src/http/keys/large-work.ts'
+import { LargeWriteQueue } from '../../../src/http/keys/large-write-queue.ts'
 import { HTTP_LIMITS, type HttpLimits } from '../../../src/http/limits.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
@@ -67,7 +67,7 @@ test('those that fit go together', async () => {
 
 test('a pass of the loop begins several, up to a bound', async () => {
   await start()
-  const large = new LargeWork(HTTP_LIMITS, new SharedLimit(HTTP_LIMITS.bodiesBytesMax))
+  const large = new LargeWriteQueue(HTTP_LIMITS, new SharedLimit(HTTP_LIMITS.bodiesBytesMax))
   let begun = 0
   const count = (): void => {
     begun += 1

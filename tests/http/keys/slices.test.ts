@@ -1,14 +1,14 @@
 /** Long work in slices: what all of it together takes of one pass of the loop. */
 import { setImmediate as nextPass } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
-import { Slices } from '../../../src/http/keys/slices.ts'
+import { TimeSlicer } from '../../../src/http/keys/time-slicer.ts'
 
 const SLICE_MS = 5
 
 test('what is added gets one slice a pass, in turns', async () => {
   let nowMs = 0
   using _clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
-  const slices = new Slices(SLICE_MS)
+  const slices = new TimeSlicer(SLICE_MS)
   const order: string[] = []
   for (const name of ['a', 'b']) {
     let left = 2
@@ -35,25 +35,25 @@ test('what may begin at once shares one slice with the others of that pass', asy
     while (!pause()) nowMs += 1
     return true
   }
-  const slices = new Slices(SLICE_MS)
-  expect(slices.first(() => ++nowMs > 0)).toBe(true)
-  expect(slices.first(work)).toBe(true)
+  const slices = new TimeSlicer(SLICE_MS)
+  expect(slices.runNow(() => ++nowMs > 0)).toBe(true)
+  expect(slices.runNow(work)).toBe(true)
   expect(nowMs).toBe(SLICE_MS)
   let begun = false
   const begin = (): boolean => {
     begun = true
     return true
   }
-  expect(slices.first(begin)).toBe(false)
+  expect(slices.runNow(begin)).toBe(false)
   expect(begun).toBe(false)
   await nextPass()
-  expect(slices.first(begin)).toBe(true)
+  expect(slices.runNow(begin)).toBe(true)
 })
 
 test('short pieces of work share a slice', async () => {
   let nowMs = 0
   using _clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
-  const slices = new Slices(SLICE_MS)
+  const slices = new TimeSlicer(SLICE_MS)
   for (let count = 0; count < 2 * SLICE_MS; count++) slices.add(() => ++nowMs > 0)
   for (const passes of [1, 2]) {
     await nextPass()

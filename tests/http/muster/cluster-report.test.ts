@@ -1,6 +1,6 @@
 /** `/muster/v1/cluster` is for everybody, `/muster/v1/leader` for those who may change the members. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { HandOverAnswer } from '../../../src/http/muster/cluster-report.ts'
+import type { LeaderTransferOutcome } from '../../../src/http/muster/cluster-report.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
 
@@ -10,14 +10,14 @@ const PATH = '/muster/v1/leader'
 let http: HttpMember
 /** What was asked of the cluster. */
 let asked: unknown[]
-let answer: HandOverAnswer
+let answer: LeaderTransferOutcome
 
 beforeEach(async () => {
   asked = []
   answer = { ok: true, leader: 'b' }
   http = await startHttp({
     cluster: {
-      look: async (sinceMs) => {
+      getReport: async (sinceMs) => {
         asked.push(sinceMs)
         if (sinceMs === 13) throw new Error('this fails')
         return { members: [] }

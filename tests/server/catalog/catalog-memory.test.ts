@@ -51,7 +51,7 @@ test('a service lists 100,000 instances at most', async () => {
   const catalog = new MemberCatalog(member.store, { spareBytes: 0, onIncomplete })
   onTestFinished(() => catalog.drop())
   for (let n = 0; n <= 100_000; n += 1) member.apply(command.set(`/services/web/${n}`, 'h:1'))
-  await catalog.current()
+  await catalog.sync()
   expect([catalog.service('web').size, onIncomplete.mock.calls]).toEqual([100_000, [['catalog']]])
 })
 

@@ -43,7 +43,7 @@ for (const [shape, [count, ...rounds]] of Object.entries(SHAPES)) {
       const command = { kind: 'set', path: `/services/${key}`, value, dir: false, ttl: undefined, refresh: false }
       store.apply({ index: store.appliedIndex + 1, term: 1, stampMs: 0 }, command)
     }
-    await catalog.current()
+    await catalog.sync()
   }
   sortAll(catalog)
   const withCatalog = heapBytes()

@@ -75,7 +75,7 @@ test('whenever it is built or asked, it shows the keys, and nothing has changed 
         }
         if (next === 'drop') catalog.drop()
         if (next !== 'ask') continue
-        await catalog.current()
+        await catalog.sync()
         for (const name of NAMES) {
           const instances = catalog.service(name)?.instances.map((each) => each.read()) ?? []
           const shown = IDS.map((id) => instances.find((each) => each.id === id))
@@ -100,7 +100,7 @@ test('whenever it is built or asked, it shows the keys, and nothing has changed 
 test('heartbeats and other services do not move an index, and a catalog that is built later tells the same', async () => {
   const member = new FakeMember()
   const early = catalogOf(member)
-  await early.current()
+  await early.sync()
   member.apply(set('/services/a/1', 'h:1'))
   const index = member.storeIndex
   member.apply({ kind: 'set', path: '/services/a/1', value: '', dir: false, ttl: ttlOf(60), refresh: true })
@@ -108,11 +108,11 @@ test('heartbeats and other services do not move an index, and a catalog that is 
   member.apply(set('/services/a/1', 'h:1'))
   member.apply(set('/services/a/_drain/1', ''))
   member.apply(set('/services/b/1', 'h:1'))
-  await early.current()
+  await early.sync()
   expect(early.indexOf('a')).toBe(index)
   early.drop()
   const late = catalogOf(member)
-  await late.current()
+  await late.sync()
   expect([late.indexOf('a'), late.index]).toEqual([index, member.storeIndex])
 })
 
@@ -120,14 +120,14 @@ test('an instance that recovers is never missing, and changes once', async () =>
   const member = new FakeMember()
   const catalog = catalogOf(member)
   const seen: unknown[] = []
-  await catalog.current()
+  await catalog.sync()
   catalog.listen(() => seen.push(catalog.service('a')?.instances.map(({ status }) => status)))
   for (const command of [
     ...['critical', 'passing'].map((status) => set('/services/a/_meta/1', record(status))),
     set('/services/a/1', 'h:1'),
   ]) {
     member.apply(command)
-    await catalog.current()
+    await catalog.sync()
   }
   expect(seen).toEqual([['critical'], ['passing']])
 })
@@ -137,11 +137,11 @@ test('a snapshot replaces it, and its listeners hear that', async () => {
   member.apply(set('/services/old/1', 'h:1'))
   for (const id of IDS) other.apply(set(`/services/new/${id}`, 'h:1'))
   const catalog = catalogOf(member)
-  await catalog.current()
+  await catalog.sync()
   const heard = vi.fn()
   catalog.listen(heard)
   member.store.install(other.store)
-  await catalog.current()
+  await catalog.sync()
   expect(Array.from(catalog.services(), ({ name, size }) => [name, size])).toEqual([['new', 3]])
   expect(heard.mock.calls).toEqual([[undefined]])
   expect(catalog.indexOf('new')).toBe(other.storeIndex)
@@ -151,14 +151,14 @@ test('neither the delete of many services nor their list goes through the tree f
   const member = new FakeMember()
   for (let n = 0; n < 20; n += 1) member.apply(set(`/services/top/s${n}/a/a/1`, 'h:1'))
   const catalog = catalogOf(member)
-  await catalog.current()
+  await catalog.sync()
   const find = vi.spyOn(member.store.tree, 'find')
   expect([...catalog.services()]).toHaveLength(20)
   expect(find).not.toHaveBeenCalled()
   const get = vi.spyOn(member.store.tree.find('/services/top').children, 'get')
   member.apply(remove('/services/top'))
   expect(get).not.toHaveBeenCalled()
-  await catalog.current()
+  await catalog.sync()
   expect([...catalog.services()]).toEqual([])
 })
 
@@ -168,7 +168,7 @@ test('the store has no observer until somebody asks, and none once nobody does',
   const member = new FakeMember()
   const catalog = catalogOf(member)
   expect(member.store.observers.size).toBe(0)
-  await catalog.current()
+  await catalog.sync()
   const stop = catalog.listen(() => {})
   vi.advanceTimersByTime(3_600_000)
   expect(member.store.observers.size).toBe(1)
@@ -191,7 +191,7 @@ test('DNS sees what guests may read, from the moment at which that changes', asy
       { key: 'enabled', value: 'true' },
     ]
     member.apply({ kind: 'auth', prevAuthIndex: member.store.auth.index, puts })
-    await catalog.current()
+    await catalog.sync()
     expect(onChange).toHaveBeenCalledWith(true, undefined)
     return [[...source.names()], source.instances('a').map(({ tags }) => tags)]
   }

@@ -51,7 +51,7 @@ test('each member is told of, with how far it is behind the leader', async () =>
   const { url } = await reportingMember('b', port)
   const mute = await new TestMember({ id: 'c' }).listen()
   onTestFinished(() => mute.close())
-  const told = (await viewOf({ b: url, c: mute.url }).look(0)) as Told
+  const told = (await viewOf({ b: url, c: mute.url }).getReport(0)) as Told
   expect(told).toMatchObject({ leader: 'b', leaderSinceMs: 5, heartbeatMs: 100, electionMs: 1_000 })
   expect(told.members).toMatchObject([
     { id: 'a', name: 'ma', answers: 'now', role: 'follower', behind: 2, isLearner: false, figures: OWN.figures },
@@ -63,10 +63,10 @@ test('each member is told of, with how far it is behind the leader', async () =>
 test('of a member that answers no more the last is told that it said, without figures', async () => {
   const { url, close } = await reportingMember('b', port)
   const view = viewOf({ b: url })
-  await view.look(0)
+  await view.getReport(0)
   await close()
   // More than what the last round had.
-  const { members } = (await view.look(-1)) as Told
+  const { members } = (await view.getReport(-1)) as Told
   expect(members[1]).toMatchObject({ answers: 'silent', version: '1.2.3', heardMs: expect.any(Number) })
   expect(members[1]?.figures).toBeUndefined()
   expect(members[0]).toMatchObject({ answers: 'now', behind: null })
@@ -76,22 +76,22 @@ test('a recent round is not reused once a peer connection has closed', async () 
   const { url, close } = await reportingMember('b', port)
   const connection: { id: MemberId; connectedSinceMs?: number } = { id: b, connectedSinceMs: 1 }
   const view = viewOf({ b: url }, undefined, [connection])
-  await view.look(0)
+  await view.getReport(0)
   await close()
   delete connection.connectedSinceMs
-  expect(((await view.look(0)) as Told).members[1]).toMatchObject({ answers: 'silent' })
+  expect(((await view.getReport(0)) as Told).members[1]).toMatchObject({ answers: 'silent' })
 })
 
 test('a new leader does not know how far behind a silent member is', async () => {
   const followers = REPORT.followers.slice(0, 1).flatMap((like) => [a, c].map((id) => ({ ...like, id, matchIndex: 0 })))
   const { url } = await reportingMember('b', { ...port, report: async () => ({ ...REPORT, followers }) })
-  const { members } = (await viewOf({ b: url, c: await serverThat(() => {}) }).look(0)) as Told
+  const { members } = (await viewOf({ b: url, c: await serverThat(() => {}) }).getReport(0)) as Told
   expect(members.map(({ behind }) => behind)).toEqual([REPORT.lastIndex, 0, null])
 })
 
 test('a member that never answers holds up nobody for longer than was said', async () => {
   const url = await serverThat(() => {})
-  const { members } = (await viewOf({ b: url }).look(0)) as Told
+  const { members } = (await viewOf({ b: url }).getReport(0)) as Told
   expect(members.map(({ answers }) => answers)).toEqual(['now', 'silent'])
 })
 
@@ -110,11 +110,11 @@ test('there is one round at a time, which all who wait share, and who wants more
     },
   })
   const view = viewOf({ b: url }, own)
-  const first = await Promise.all(Array.from({ length: 20 }, () => view.look(1_000)))
+  const first = await Promise.all(Array.from({ length: 20 }, () => view.getReport(1_000)))
   expect([new Set(first).size, own.rounds]).toEqual([1, 1])
   // What was found a moment ago is enough for whoever wants no more than that.
-  expect(await view.look(2_000)).toBe(first[0])
-  const more = await Promise.all([0, 500, 0, 1_000].map((sinceMs) => view.look(sinceMs)))
+  expect(await view.getReport(2_000)).toBe(first[0])
+  const more = await Promise.all([0, 500, 0, 1_000].map((sinceMs) => view.getReport(sinceMs)))
   expect([own.rounds, most]).toEqual([2, 1])
   expect(new Set(more.slice(0, 3)).size).toBe(1)
 })

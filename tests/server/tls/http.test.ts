@@ -190,7 +190,7 @@ describe('one port for http and https', () => {
   })
 
   test('counts the silent with the others, and waits for them as long', async () => {
-    const limits = { connectionsMax: 1, headMsMax: 300, slowLookMs: 20 }
+    const limits = { connectionsMax: 1, headMsMax: 300, timeoutCheckIntervalMs: 20 }
     const { httpPort } = await startApi({}, { limits }, await freePort())
     const silent = new Talk(connect({ port: httpPort, host: '127.0.0.1' }))
     await once(silent.socket, 'connect')

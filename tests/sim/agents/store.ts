@@ -1,17 +1,17 @@
 /** The real state machine behind the real handlers of the API. Raft is left out: the simulator of the cluster searches that. */
 import { SILENT } from '../../../src/agents/log.ts'
 import { Permit } from '../../../src/http/access/permit.ts'
-import { Call } from '../../../src/http/changes/call.ts'
+import { RouteCall } from '../../../src/http/changes/call.ts'
 import { EventStreams } from '../../../src/http/changes/event-streams.ts'
 import { serveHistory } from '../../../src/http/changes/history.ts'
-import { Past } from '../../../src/http/changes/past.ts'
+import { HistoryReader } from '../../../src/http/changes/history-reader.ts'
 import { serveRenewal } from '../../../src/http/changes/renew.ts'
 import { serveRevert } from '../../../src/http/changes/revert.ts'
 import { serveTransaction } from '../../../src/http/changes/transaction.ts'
 import { KeysHandler } from '../../../src/http/keys/handler.ts'
-import { Refused, unauthorized } from '../../../src/http/keys/refused.ts'
-import { errorPairs, sendAnswer } from '../../../src/http/keys/reply.ts'
-import { Slices } from '../../../src/http/keys/slices.ts'
+import { KeyApiError, unauthorizedError } from '../../../src/http/keys/key-api-error.ts'
+import { errorPairs, sendResponse } from '../../../src/http/keys/responses.ts'
+import { TimeSlicer } from '../../../src/http/keys/time-slicer.ts'
 import { HTTP_LIMITS } from '../../../src/http/limits.ts'
 import { RequestMeter } from '../../../src/platform/metrics.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
@@ -34,7 +34,7 @@ export class SimStore extends FakeMember {
     limits: { ...HTTP_LIMITS, valueBytesMax: VALUE_BYTES_MAX },
     share: () => UNLIMITED,
     inFlight: UNLIMITED,
-    slices: new Slices(1),
+    slices: new TimeSlicer(1),
     meter: new RequestMeter(),
     large: { decided() {} },
     guard: { streams: { track: () => () => true } },
@@ -109,13 +109,13 @@ export class SimStore extends FakeMember {
     // Nobody's rights change during a day.
     const permit = new Permit({ consensus: this, refresh: (caller) => caller }, { author: name, may })
     const answer = (status, text) =>
-      sendAnswer(response, { status, pairs: errorPairs(this, this.storeIndex), body: text })
+      sendResponse(response, { status, pairs: errorPairs(this, this.storeIndex), body: text })
     try {
       if (path.startsWith('/v2/keys')) {
         const key = decodeURIComponent(path.slice('/v2/keys'.length))
-        if (!may({ key, write: method !== 'GET' && method !== 'HEAD' })) throw unauthorized()
+        if (!may({ key, write: method !== 'GET' && method !== 'HEAD' })) throw unauthorizedError()
         const client = {
-          answer: (whole) => sendAnswer(response, whole),
+          answer: (whole) => sendResponse(response, whole),
           stream: (write) => write(response),
           fail: (error) => Promise.reject(error),
         }
@@ -126,12 +126,12 @@ export class SimStore extends FakeMember {
       const reply = { raw: response, request: { permit }, hijack: () => reply }
       await this.#serveChanges(
         path,
-        new Call(this.#context, reply),
+        new RouteCall(this.#context, reply),
         new URLSearchParams(query),
         body && JSON.parse(body),
       )
     } catch (error) {
-      if (!(error instanceof Refused)) throw error
+      if (!(error instanceof KeyApiError)) throw error
       answer(error.status, error.body)
     }
   }
@@ -140,7 +140,7 @@ export class SimStore extends FakeMember {
     const query = Object.fromEntries(
       [...params].map(([name, text]) => [name, name === 'key' ? text : JSON.parse(text)]),
     )
-    const past = new Past(this, UNLIMITED, call.permit)
+    const past = new HistoryReader(this, UNLIMITED, call.permit)
     if (path === '/muster/v1/txn') return serveTransaction(call, body)
     if (path === '/muster/v1/renew') return serveRenewal(call, body)
     if (path === '/muster/v1/revert') return serveRevert(call, body, past)

@@ -1,8 +1,8 @@
 /**
- * The lock of etcd 0.4: a queue of in-order keys, the first of which holds it.
+ * The locks of etcd 0.4. A lock is a queue of in-order keys, and the first key holds it. Each key is a client's place in the queue.
  *
- * Owns: taking a place, waiting for the ones before it, keeping the place alive meanwhile, renewing, releasing. Leaves to others:
- * requests (`modules.ts`). There is no state here: a lock is its keys, and what a client left behind goes when its TTL ends.
+ * There is no state in memory: a lock consists only of its keys, and an abandoned key expires with its TTL. `modules.ts` handles the HTTP
+ * requests.
  */
 
 import { ErrorCode } from '../../../api.ts'
@@ -10,27 +10,27 @@ import type { Command, Ttl } from '../../../store/commands/command.ts'
 import type { CommandFailure } from '../../../store/commands/outcome.ts'
 import type { Node } from '../../../store/tree/node.ts'
 import type { WatchResult } from '../../../store/watches/watch.ts'
-import type { Denial, Permit } from '../../access/permit.ts'
-import type { Peer } from '../../clients/client-table.ts'
+import type { AccessDenial, Permit } from '../../access/permit.ts'
+import type { ClientSocket } from '../../clients/client-table.ts'
 import type { SharedLimit } from '../../clients/shared-limit.ts'
-import type { MemberPort, Refusal, WriteAnswer } from '../../ports.ts'
-import { firstPlace, numberOf, standing } from './queue.ts'
+import type { ClusterRefusal, ClusterWriteResult, MemberPort } from '../../ports.ts'
+import { firstPlace, numberOf, positionOf } from './queue.ts'
 
-/** Where locks live: hidden, as all of etcd's own. */
-export const LOCKS = '/_etcd/mod/lock'
-/** What a place holds when its client named no value. */
+/** The directory of all locks. It is hidden, like all of etcd's internal keys. */
+export const LOCKS_DIRECTORY = '/_etcd/mod/lock'
+/** The value of a place whose client gave none. */
 const NO_VALUE = '-'
-/** Between two signs of life of a place that waits, at least: each is a write. Milliseconds. */
-const ALIVE_MS_MIN = 500
-/** What a timer can count. Whoever means to wait longer waits this long, some 25 days. Milliseconds. */
+/** The minimum interval between refreshes of a waiting place, since each refresh is a write. */
+const KEEP_ALIVE_MS_MIN = 500
+/** The longest delay of a timer, about 25 days. Longer timeouts are capped to it. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
-/** What became of a request for a lock. */
-export type LockAnswer =
+/** The result of a lock request. */
+export type LockResult =
   | { readonly kind: 'done'; readonly text: string }
-  /** The store's no, or a condition of the world. */
-  | { readonly kind: 'failed'; readonly answer: CommandFailure | Refusal | Denial }
-  /** The place is gone, or its time to wait is over. In words for the client. */
+  /** A store error, a cluster failure or an access denial. */
+  | { readonly kind: 'failed'; readonly error: CommandFailure | ClusterRefusal | AccessDenial }
+  /** The place no longer exists, or the wait has timed out. `why` is the message for the client. */
   | { readonly kind: 'lost'; readonly why: string }
   /** A limit of this member is reached. */
   | { readonly kind: 'full'; readonly limit: 'locksMax' | 'watchersMax' }
@@ -38,148 +38,150 @@ export type LockAnswer =
 export interface AcquireRequest {
   /** The lock's directory. */
   readonly directory: string
-  /** Empty: none. A value that has a place already gets that one. */
+  /** Empty for no value. If a place with this value already exists, it is reused. */
   readonly value: string
-  /** 0: the place never expires. */
+  /** 0 means that the place never expires. */
   readonly ttlSeconds: number
-  /** How long to wait, milliseconds; undefined: as long as the client does. */
+  /** How long to wait. If undefined, the request waits until the client disconnects. */
   readonly waitMsMax: number | undefined
-  /** Aborted when nobody can be told any more: the client is gone, or the member stops. */
-  readonly gone: AbortSignal
-  /** Called once if the request has to wait for another place. */
+  /** Aborted when the client disconnects or the member stops. */
+  readonly signal: AbortSignal
+  /** Called once if the request has to wait behind another place. */
   readonly onQueued: () => void
   readonly permit: Permit
-  readonly peer: Peer
+  readonly peer: ClientSocket
 }
 
-type Waited = { readonly kind: 'acquired' } | Exclude<LockAnswer, { readonly kind: 'done' }>
+type WaitResult = { readonly kind: 'acquired' } | Exclude<LockResult, { readonly kind: 'done' }>
 
 const ENDED = { kind: 'lost', why: 'waiting ended before the lock was acquired' } as const
 
-/** All locks, as one member sees them. */
+/** The lock operations on one member. */
 export class Locks {
   readonly #member: MemberPort
-  readonly #places: SharedLimit
+  readonly #waiterLimit: SharedLimit
 
-  /** @param places For requests that wait for locks. */
-  constructor(member: MemberPort, places: SharedLimit) {
+  /** @param waiterLimit Limits the requests that wait for locks. */
+  constructor(member: MemberPort, waiterLimit: SharedLimit) {
     this.#member = member
-    this.#places = places
+    this.#waiterLimit = waiterLimit
   }
 
-  /** Takes a place in the queue and waits until it is the first. The text is the number of the place. */
-  async acquire(request: AcquireRequest): Promise<LockAnswer> {
-    if (!this.#places.take(request.peer)) return { kind: 'full', limit: 'locksMax' }
+  /** Takes a place in the queue and waits until it is first. On success, `text` is the number of the place. */
+  async acquire(request: AcquireRequest): Promise<LockResult> {
+    if (!this.#waiterLimit.tryAcquire(request.peer)) return { kind: 'full', limit: 'locksMax' }
     try {
       return await this.#acquire(request)
     } finally {
-      this.#places.give(request.peer)
+      this.#waiterLimit.release(request.peer)
     }
   }
 
-  /** Gives the place of `index`, or the one that holds `value`, a new TTL. */
+  /** Sets a new TTL on the place with this `index` or `value`. */
   async renew(
     directory: string,
     index: string,
     value: string,
     ttlSeconds: number,
     permit: Permit,
-  ): Promise<LockAnswer> {
+  ): Promise<LockResult> {
     const place = await this.#find(directory, index, value, permit)
     if ('kind' in place) return place
-    const kept = value === '' ? (place.value ?? '') : value
+    const newValue = value === '' ? (place.value ?? '') : value
     const ttl = this.#ttl(ttlSeconds)
-    return answerOf(await this.#write({ kind: 'update', path: place.key, value: kept, ttl, refresh: false }, permit))
+    return toLockResult(
+      await this.#write({ kind: 'update', path: place.key, value: newValue, ttl, refresh: false }, permit),
+    )
   }
 
-  /** Gives the place of `index`, or the one that holds `value`, away. */
-  async release(directory: string, index: string, value: string, permit: Permit): Promise<LockAnswer> {
+  /** Deletes the place with this `index` or `value`. */
+  async release(directory: string, index: string, value: string, permit: Permit): Promise<LockResult> {
     const place = await this.#find(directory, index, value, permit)
     if ('kind' in place) return place
-    return answerOf(await this.#write({ kind: 'delete', path: place.key, dir: false, recursive: false }, permit))
+    return toLockResult(await this.#write({ kind: 'delete', path: place.key, dir: false, recursive: false }, permit))
   }
 
-  /** The number or the value of the place that holds the lock; empty when nobody does. */
-  async holder(directory: string, field: 'index' | 'value', permit: Permit): Promise<LockAnswer> {
-    const queue = await this.#queue(directory, permit)
+  /** Returns the number or the value of the place that holds the lock, or an empty text if the lock is free. */
+  async holder(directory: string, field: 'index' | 'value', permit: Permit): Promise<LockResult> {
+    const queue = await this.#readQueue(directory, permit)
     if ('kind' in queue) return queue
     const first = firstPlace(queue, () => true)
     if (first === undefined) return { kind: 'done', text: '' }
     return { kind: 'done', text: field === 'index' ? numberOf(first.key) : (first.value ?? '') }
   }
 
-  async #acquire(request: AcquireRequest): Promise<LockAnswer> {
+  async #acquire(request: AcquireRequest): Promise<LockResult> {
     const { directory, value, permit } = request
     if (value !== '') {
-      const queue = await this.#queue(directory, permit)
+      const queue = await this.#readQueue(directory, permit)
       if ('kind' in queue) {
-        if (queue.kind !== 'failed' || !('code' in queue.answer)) return queue
+        if (queue.kind !== 'failed' || !('code' in queue.error)) return queue
       } else {
         const mine = firstPlace(queue, (place) => place.value === value)
-        if (mine !== undefined) return this.#join(request, mine.key)
+        if (mine !== undefined) return this.#awaitLock(request, mine.key)
       }
     }
     const ttl = this.#ttl(request.ttlSeconds)
     const path = directory
-    const made = await this.#write(
+    const created = await this.#write(
       { kind: 'create', path, value: value || NO_VALUE, dir: false, ttl, inOrder: true },
       permit,
     )
-    if (!made.ok) return { kind: 'failed', answer: made }
-    const { key } = made.event.node
-    const answer = await this.#join(request, key)
-    // Its client waits no more, and nobody else knows the place.
-    if (answer.kind !== 'done')
+    if (!created.ok) return { kind: 'failed', error: created }
+    const { key } = created.event.node
+    const result = await this.#awaitLock(request, key)
+    // The client is no longer waiting and does not know the place's number, so delete the place.
+    if (result.kind !== 'done')
       await new Promise((done) => permit.rollBack({ kind: 'delete', path: key, dir: false, recursive: false }, done))
-    return answer
+    return result
   }
 
   /** Waits until the place at `key` is the first. */
-  async #join(request: AcquireRequest, key: string): Promise<LockAnswer> {
-    const { directory, ttlSeconds, waitMsMax, gone, permit } = request
-    const isBehind = typeof standing(this.#member.store.tree.find(directory), key) === 'object'
+  async #awaitLock(request: AcquireRequest, key: string): Promise<LockResult> {
+    const { directory, ttlSeconds, waitMsMax, signal, permit } = request
+    const isBehind = typeof positionOf(this.#member.store.tree.find(directory), key) === 'object'
     if (isBehind && waitMsMax !== 0) request.onQueued()
     const timeout = waitMsMax === undefined ? undefined : AbortSignal.timeout(Math.min(waitMsMax, TIMER_MS_MAX))
-    const stop = timeout === undefined ? gone : AbortSignal.any([gone, timeout])
-    const rest = ttlSeconds === 0 ? undefined : this.#keepAlive(key, ttlSeconds, permit)
-    let waited: Waited
+    const stop = timeout === undefined ? signal : AbortSignal.any([signal, timeout])
+    const stopKeepAlive = ttlSeconds === 0 ? undefined : this.#keepAlive(key, ttlSeconds, permit)
+    let waited: WaitResult
     try {
       waited = await this.#wait(directory, key, stop)
     } finally {
-      rest?.()
+      stopKeepAlive?.()
     }
     if (waited.kind !== 'acquired') return waited
-    if (gone.aborted) return ENDED
-    if (!permit.isValid()) return { kind: 'failed', answer: { ok: false, denied: permit.caller } }
+    if (signal.aborted) return ENDED
+    if (!permit.isValid()) return { kind: 'failed', error: { ok: false, denied: permit.caller } }
     if (ttlSeconds !== 0) {
       const refreshed = await this.#refresh(key, ttlSeconds, permit)
-      if (!refreshed.ok) return { kind: 'failed', answer: refreshed }
+      if (!refreshed.ok) return { kind: 'failed', error: refreshed }
     }
     return { kind: 'done', text: numberOf(key) }
   }
 
-  /** Refreshes a place twice in its TTL, one refresh at a time. Returns how to stop that. */
+  /** Refreshes a place twice per TTL, one refresh at a time. Returns a function that stops the refreshing. */
   #keepAlive(key: string, ttlSeconds: number, permit: Permit): () => void {
-    const aliveMs = Math.min(Math.max(ALIVE_MS_MIN, ttlSeconds * 500), TIMER_MS_MAX)
+    const aliveMs = Math.min(Math.max(KEEP_ALIVE_MS_MIN, ttlSeconds * 500), TIMER_MS_MAX)
     let timer: NodeJS.Timeout | undefined
-    let isOver = false
-    const again = (): void => {
-      if (!isOver) timer = setTimeout(refresh, aliveMs)
+    let isStopped = false
+    const scheduleNext = (): void => {
+      if (!isStopped) timer = setTimeout(refresh, aliveMs)
     }
     const refresh = (): void => {
-      const command = this.#refreshing(key, ttlSeconds)
-      permit.write(command, again)
+      const command = this.#refreshCommand(key, ttlSeconds)
+      permit.write(command, scheduleNext)
     }
-    again()
+    scheduleNext()
     return () => {
-      isOver = true
+      isStopped = true
       clearTimeout(timer)
     }
   }
 
-  async #wait(directory: string, key: string, stop: AbortSignal): Promise<Waited> {
+  async #wait(directory: string, key: string, stop: AbortSignal): Promise<WaitResult> {
     for (;;) {
-      const place = standing(this.#member.store.tree.find(directory), key)
+      const place = positionOf(this.#member.store.tree.find(directory), key)
       if (place === 'first') return { kind: 'acquired' }
       if (place === 'gone') return { kind: 'lost', why: 'the place in the queue expired or was released' }
       if (stop.aborted) return ENDED
@@ -188,19 +190,19 @@ export class Locks {
     }
   }
 
-  /** Resolves when something happens to one of the keys, or when waiting is over; with the reason if it cannot go on. */
-  #nextChange(keys: readonly string[], stop: AbortSignal): Promise<Waited | undefined> {
+  /** Resolves when one of the keys changes or `stop` is aborted. If watching cannot continue, resolves with the reason. */
+  #nextChange(keys: readonly string[], stop: AbortSignal): Promise<WaitResult | undefined> {
     return new Promise((resolve) => {
-      const answers: WatchResult[] = []
-      const done = (ended?: Waited): void => {
+      const watches: WatchResult[] = []
+      const done = (ended?: WaitResult): void => {
         stop.removeEventListener('abort', stopped)
-        for (const answer of answers) if (answer.kind === 'registered') answer.watcher.cancel()
+        for (const result of watches) if (result.kind === 'registered') result.watcher.cancel()
         resolve(ended)
       }
       const stopped = (): void => done()
       stop.addEventListener('abort', stopped)
       for (const path of keys) {
-        const answer = this.#member.store.watchers.watch({
+        const result = this.#member.store.watchers.watch({
           path,
           recursive: false,
           stream: false,
@@ -211,8 +213,8 @@ export class Locks {
           },
           closed: () => done(ENDED),
         })
-        answers.push(answer)
-        if (answer.kind === 'full') {
+        watches.push(result)
+        if (result.kind === 'full') {
           done({ kind: 'full', limit: 'watchersMax' })
           return
         }
@@ -220,24 +222,24 @@ export class Locks {
     })
   }
 
-  /** The place of a number, or the one that holds a value; both as they are after all that was acknowledged. */
-  async #find(directory: string, index: string, value: string, permit: Permit): Promise<Node | LockAnswer> {
-    const queue = await this.#queue(directory, permit)
+  /** Finds the place with this `index` or `value`, after a quorum read. */
+  async #find(directory: string, index: string, value: string, permit: Permit): Promise<Node | LockResult> {
+    const queue = await this.#readQueue(directory, permit)
     if ('kind' in queue) return queue
     const number = index.replace(/^0+(?=\d)/, '')
     const place = firstPlace(queue, (each) => (index === '' ? each.value === value : numberOf(each.key) === number))
     if (place !== undefined) return place
     const key = index === '' ? directory : `${directory}/${index}`
-    return { kind: 'failed', answer: this.#failure(ErrorCode.keyNotFound, key) }
+    return { kind: 'failed', error: this.#failure(ErrorCode.keyNotFound, key) }
   }
 
-  /** The directory of a lock. */
-  async #queue(directory: string, permit: Permit): Promise<Node | Exclude<LockAnswer, { readonly kind: 'done' }>> {
-    const refusal = await new Promise<Refusal | Denial | undefined>((done) => permit.quorumRead(done))
-    if (refusal !== undefined) return { kind: 'failed', answer: refusal }
+  /** Returns the lock's directory, after a quorum read. */
+  async #readQueue(directory: string, permit: Permit): Promise<Node | Exclude<LockResult, { readonly kind: 'done' }>> {
+    const refusal = await new Promise<ClusterRefusal | AccessDenial | undefined>((done) => permit.quorumRead(done))
+    if (refusal !== undefined) return { kind: 'failed', error: refusal }
     const found = this.#member.store.tree.get(directory)
-    if ('ok' in found) return { kind: 'failed', answer: found }
-    if (!found.dir) return { kind: 'failed', answer: this.#failure(ErrorCode.notDirectory, directory) }
+    if ('ok' in found) return { kind: 'failed', error: found }
+    if (!found.dir) return { kind: 'failed', error: this.#failure(ErrorCode.notDirectory, directory) }
     return found
   }
 
@@ -245,16 +247,16 @@ export class Locks {
     return { ok: false, code, cause, storeIndex: this.#member.store.storeIndex }
   }
 
-  /** A refresh is no event, so that the queue behind it does not wake up. */
-  #refresh(path: string, ttlSeconds: number, permit: Permit): Promise<WriteAnswer | Denial> {
-    return this.#write(this.#refreshing(path, ttlSeconds), permit)
+  /** A refresh triggers no watches, so the waiters behind this place do not wake up. */
+  #refresh(path: string, ttlSeconds: number, permit: Permit): Promise<ClusterWriteResult | AccessDenial> {
+    return this.#write(this.#refreshCommand(path, ttlSeconds), permit)
   }
 
-  #refreshing(path: string, ttlSeconds: number): Command {
+  #refreshCommand(path: string, ttlSeconds: number): Command {
     return { kind: 'update', path, value: '', ttl: this.#ttl(ttlSeconds), refresh: true }
   }
 
-  #write(command: Command, permit: Permit): Promise<WriteAnswer | Denial> {
+  #write(command: Command, permit: Permit): Promise<ClusterWriteResult | AccessDenial> {
     return new Promise((done) => permit.write(command, done))
   }
 
@@ -264,6 +266,6 @@ export class Locks {
   }
 }
 
-function answerOf(answer: WriteAnswer | Denial): LockAnswer {
-  return answer.ok ? { kind: 'done', text: '' } : { kind: 'failed', answer }
+function toLockResult(result: ClusterWriteResult | AccessDenial): LockResult {
+  return result.ok ? { kind: 'done', text: '' } : { kind: 'failed', error: result }
 }

@@ -1,50 +1,50 @@
 /**
- * `/mod/v2/lock/KEY` and `/mod/v2/leader/KEY` of etcd 0.4.
+ * The routes `/mod/v2/lock/KEY` and `/mod/v2/leader/KEY` of etcd 0.4, on top of `locks.ts`.
  *
- * Owns: parameters and answers. A leader is who holds the lock of that key, by its name. Leaves to others: locks (`locks.ts`).
+ * The leader of a key is the holder of that key's lock, and the lock's value is the leader's name.
  */
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ErrorCode } from '../../../api.ts'
 import { cleanPath } from '../../../store/tree/path.ts'
 import type { Permit } from '../../access/permit.ts'
-import type { Peer } from '../../clients/client-table.ts'
+import type { ClientSocket } from '../../clients/client-table.ts'
 import { endWithClient } from '../../connections/half-close.ts'
+import { KeyApiError } from '../../keys/key-api-error.ts'
 import { exceededKeyLimit } from '../../keys/key-limits.ts'
-import { Refused } from '../../keys/refused.ts'
-import { deniedAnswer, overloadAnswer, refusedAnswer } from '../../keys/reply.ts'
+import { deniedResponse, failureResponse, overloadResponse } from '../../keys/responses.ts'
 import { bodyType } from '../../request/media-type.ts'
 import { decodeUtf8 } from '../../request/text.ts'
 import type { RouteContext } from '../../routing/context.ts'
 import { bodyOf, queryOf, receiveBody, wildcardOf } from '../../routing/declarations.ts'
 import { replyNotFound, replyWith } from '../../routing/reply.ts'
-import { LOCKS, type LockAnswer, Locks } from './locks.ts'
+import { LOCKS_DIRECTORY, type LockResult, Locks } from './locks.ts'
 
-/** Bytes of a form: a value and some numbers. */
+/** The size limit of a form, which holds a value and a few numbers. */
 const FORM_BYTES_MAX = 1024 * 1024
 
-/** One request that is being served. */
-interface Call {
+/** One lock or leader request. */
+interface LockCall {
   readonly directory: string
   readonly form: URLSearchParams
-  readonly gone: AbortSignal
+  readonly signal: AbortSignal
   readonly onQueued: () => void
   readonly permit: Permit
-  readonly peer: Peer
+  readonly peer: ClientSocket
 }
 
-/** A parameter is wrong. */
-interface Wrong {
+/** A missing or invalid parameter. */
+interface ParameterError {
   readonly code: ErrorCode
   readonly cause: string
 }
 
-type Serve = (call: Call) => Promise<LockAnswer> | Wrong
+type LockHandler = (call: LockCall) => Promise<LockResult> | ParameterError
 
 export async function moduleRoutes(app: FastifyInstance, context: RouteContext): Promise<void> {
   const { member } = context
-  const locks = new Locks(member, context.share('locksMax'))
-  // Read in a hook, because fastify parses no body of a GET. A body that is too long for a form counts for nothing.
+  const locks = new Locks(member, context.createLimit('locksMax'))
+  // The body is read in a hook, because fastify does not parse the body of a GET. A body that is too long is ignored.
   app.addContentTypeParser('*', (_request, _payload, done) => done(null))
   app.addHook('preValidation', (request, _reply, done) => {
     receiveBody(request, context.budget, (_error, body) => {
@@ -52,7 +52,7 @@ export async function moduleRoutes(app: FastifyInstance, context: RouteContext):
       done()
     })
   })
-  module(app, '/mod/v2/lock', context, {
+  registerModule(app, '/mod/v2/lock', context, {
     GET: ({ directory, form, permit }) => {
       const field = form.get('field') || 'value'
       if (field !== 'index' && field !== 'value') return { code: ErrorCode.invalidField, cause: 'Get' }
@@ -60,7 +60,7 @@ export async function moduleRoutes(app: FastifyInstance, context: RouteContext):
     },
     POST: (call) => acquire(locks, call, call.form.get('value') ?? ''),
     PUT: ({ directory, form, permit }) => {
-      const ttlSeconds = wholeNumber(form.get('ttl'))
+      const ttlSeconds = parseSeconds(form.get('ttl'))
       if (ttlSeconds === undefined) return { code: ErrorCode.ttlNotNumber, cause: 'Renew' }
       const { index, value } = placeOf(form)
       if (index === '' && value === '') return { code: ErrorCode.indexOrValueRequired, cause: 'Renew' }
@@ -73,7 +73,7 @@ export async function moduleRoutes(app: FastifyInstance, context: RouteContext):
       return locks.release(directory, index, value, permit)
     },
   })
-  module(app, '/mod/v2/leader', context, {
+  registerModule(app, '/mod/v2/leader', context, {
     GET: ({ directory, permit }) => locks.holder(directory, 'value', permit),
     PUT: (call) => {
       const name = call.form.get('name') ?? ''
@@ -90,69 +90,69 @@ export async function moduleRoutes(app: FastifyInstance, context: RouteContext):
 
 function acquire(
   locks: Locks,
-  { directory, form, gone, onQueued, permit, peer }: Call,
+  { directory, form, signal, onQueued, permit, peer }: LockCall,
   value: string,
-): Promise<LockAnswer> | Wrong {
+): Promise<LockResult> | ParameterError {
   const timeout = form.get('timeout') ?? ''
-  const timeoutSeconds = wholeNumber(timeout)
+  const timeoutSeconds = parseSeconds(timeout)
   if (timeout !== '' && timeoutSeconds === undefined) return { code: ErrorCode.timeoutNotNumber, cause: 'Acquire' }
-  const ttlSeconds = wholeNumber(form.get('ttl'))
+  const ttlSeconds = parseSeconds(form.get('ttl'))
   if (ttlSeconds === undefined) return { code: ErrorCode.ttlNotNumber, cause: 'Acquire' }
   const waitMsMax = timeoutSeconds === undefined ? undefined : timeoutSeconds * 1000
-  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, gone, onQueued, permit, peer })
+  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, signal, onQueued, permit, peer })
 }
 
-function module(
+function registerModule(
   app: FastifyInstance,
   prefix: string,
   { member, limits, closing, guard }: RouteContext,
-  methods: Readonly<Record<string, Serve>>,
+  methods: Readonly<Record<string, LockHandler>>,
 ): void {
   for (const [method, serve] of Object.entries(methods)) {
     const handler = async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
       const key = cleanPath(`/${wildcardOf(request)}`)
       if (key === '/') return replyNotFound(reply)
-      const directory = LOCKS + key
+      const directory = LOCKS_DIRECTORY + key
       const refusal = exceededKeyLimit('POST', directory, limits)
-      if (refusal !== undefined) throw new Refused(refusal.code, refusal.cause)
-      // A lock is keys like others: whoever may not write them may not take it.
-      const question = { key: directory, write: method !== 'GET', recursive: false }
+      if (refusal !== undefined) throw new KeyApiError(refusal.code, refusal.cause)
+      // A lock consists of ordinary keys, so taking it requires write permission on them.
+      const access = { key: directory, write: method !== 'GET', recursive: false }
       const permit = guard.permit(
-        request.caller.may(question) ? request.caller : await guard.reconsider(request.caller),
+        request.caller.may(access) ? request.caller : await guard.reidentifyAfterCatchUp(request.caller),
       )
       if (request.socket.destroyed) return
-      if (!permit.require((caller) => caller.may(question)))
-        return replyWith(reply, deniedAnswer(member, permit.caller))
+      if (!permit.require((caller) => caller.may(access)))
+        return replyWith(reply, deniedResponse(member, permit.caller))
       const client = new AbortController()
       reply.raw.on('close', () => client.abort())
-      // A client that has gone must not get a lock. A leader's PUT also renews, so it ends with its client only if it has to wait.
+      // A disconnected client must not get a lock. A leader's PUT may also be a renewal, so a half-close ends it only if it has to wait.
       if (method === 'POST') endWithClient(reply.raw)
-      const gone = AbortSignal.any([client.signal, closing])
-      const answer = await serve({
+      const signal = AbortSignal.any([client.signal, closing])
+      const result = await serve({
         directory,
         form: formOf(request),
         permit,
         peer: request.socket,
-        gone,
+        signal,
         onQueued: () => {
           endWithClient(reply.raw)
           guard.streams.track(reply.raw, permit)
         },
       })
-      if ('code' in answer) throw new Refused(answer.code, answer.cause)
-      if (answer.kind === 'done') reply.send(answer.text)
-      else if (answer.kind === 'lost') reply.code(500).send(`${answer.why}\n`)
+      if ('code' in result) throw new KeyApiError(result.code, result.cause)
+      if (result.kind === 'done') reply.send(result.text)
+      else if (result.kind === 'lost') reply.code(500).send(`${result.why}\n`)
       else
         replyWith(
           reply,
-          answer.kind === 'full' ? overloadAnswer(member, answer.limit) : refusedAnswer(member, answer.answer),
+          result.kind === 'full' ? overloadResponse(member, result.limit) : failureResponse(member, result.error),
         )
     }
     app.route({ method, url: `${prefix}/*`, config: { access: 'perKey', bodyBytesMax: FORM_BYTES_MAX }, handler })
   }
 }
 
-/** The parameters of body and query; the body's first. */
+/** Returns the parameters of the body and the query. Those in the body take precedence. */
 function formOf(request: FastifyRequest): URLSearchParams {
   const isForm = bodyType(request.raw.headers['content-type'] ?? '') === 'form'
   return new URLSearchParams(`${isForm ? decodeUtf8(bodyOf(request)) : ''}&${queryOf(request)}`)
@@ -162,7 +162,7 @@ function placeOf(form: URLSearchParams): { readonly index: string; readonly valu
   return { index: form.get('index') ?? '', value: form.get('value') ?? '' }
 }
 
-/** Seconds, of which none are meant to be more than some thirty years. */
-function wholeNumber(text: string | null): number | undefined {
+/** Accepts up to nine digits, which is about thirty years. */
+function parseSeconds(text: string | null): number | undefined {
   return text !== null && /^\d{1,9}$/.test(text) ? Number(text) : undefined
 }

@@ -1,12 +1,11 @@
 /**
- * The queue of a lock: the in-order keys of its directory.
+ * Reads the queue of a lock. Each in-order key in the lock's directory is a place in the queue.
  *
- * Owns: which of them are places, and finding the few that somebody asks for. Each arrival and each wake asks: so a question looks
- * at every key once, in no order, and nothing is sorted. Pure.
+ * These functions run whenever a waiter arrives or wakes up, so they scan the keys once and never sort them.
  */
 import type { Node } from '../../../store/tree/node.ts'
 
-/** How long the name of an in-order key is. */
+/** The length of an in-order key's name. */
 const NAME_LENGTH = 20
 
 /** The number of a place, as clients see it. */
@@ -14,7 +13,7 @@ export function numberOf(key: string): string {
   return `${Number(key.slice(-NAME_LENGTH))}`
 }
 
-/** The first of the places that `isWanted`; whatever else is in the directory does not count. Undefined: there is none. */
+/** Returns the first place that satisfies `isWanted`, or undefined. Keys that are not in-order keys are ignored. */
 export function firstPlace(directory: Node | undefined, isWanted: (place: Node) => boolean): Node | undefined {
   let first: Node | undefined
   for (const [name, node] of directory?.children ?? []) {
@@ -23,8 +22,8 @@ export function firstPlace(directory: Node | undefined, isWanted: (place: Node) 
   return first
 }
 
-/** Where a place stands: first, or behind another one; or it is gone. @param key Of the place. */
-export function standing(directory: Node | undefined, key: string): 'first' | 'gone' | { readonly behind: string } {
+/** Returns whether the place at `key` is first, no longer exists, or is behind another place. */
+export function positionOf(directory: Node | undefined, key: string): 'first' | 'gone' | { readonly behind: string } {
   const name = key.slice(-NAME_LENGTH)
   const own = directory?.children?.get(name)
   if (own === undefined || own.key !== key || !isPlace(name, own)) return 'gone'

@@ -1,6 +1,6 @@
 /** Places in the queue of a lock, among whatever else lies in its directory. */
 import { expect, test } from 'vitest'
-import { firstPlace, numberOf, standing } from '../../../../src/http/etcd/legacy/queue.ts'
+import { firstPlace, numberOf, positionOf } from '../../../../src/http/etcd/legacy/queue.ts'
 import type { Node } from '../../../../src/store/tree/node.ts'
 import { FakeMember } from '../../../support/fake-member.ts'
 
@@ -26,19 +26,19 @@ test('the first is the one of the least number, whatever the order of writing', 
 
 test('each stands behind the one before it', () => {
   const queue = lockWith({ [keyOf(12)]: 'c', [keyOf(3)]: 'a', [keyOf(9)]: 'b' })
-  expect([3, 9, 12].map((index) => standing(queue, keyOf(index)))).toEqual([
+  expect([3, 9, 12].map((index) => positionOf(queue, keyOf(index)))).toEqual([
     'first',
     { behind: keyOf(3) },
     { behind: keyOf(9) },
   ])
-  expect(standing(queue, keyOf(4))).toBe('gone')
+  expect(positionOf(queue, keyOf(4))).toBe('gone')
 })
 
 test('directories and other names are no places', () => {
   const other = `${LOCK}/0000000000000000000x`
   const queue = lockWith({ [keyOf(1)]: undefined, [`${LOCK}/00`]: 'x', [other]: 'y', [keyOf(7)]: 'a' })
   expect(firstPlace(queue, () => true)?.value).toBe('a')
-  expect([standing(queue, keyOf(7)), standing(queue, keyOf(1)), standing(queue, other)]).toEqual([
+  expect([positionOf(queue, keyOf(7)), positionOf(queue, keyOf(1)), positionOf(queue, other)]).toEqual([
     'first',
     'gone',
     'gone',
@@ -46,7 +46,7 @@ test('directories and other names are no places', () => {
 })
 
 test('there may be no queue', () => {
-  expect([firstPlace(undefined, () => true), standing(undefined, keyOf(1))]).toEqual([undefined, 'gone'])
+  expect([firstPlace(undefined, () => true), positionOf(undefined, keyOf(1))]).toEqual([undefined, 'gone'])
 })
 
 test('the number of a place has no zeros before it', () => {
@@ -68,7 +68,7 @@ test('a question looks at each key a fixed number of times, however many wait', 
     children.set(key.slice(-20), counted as Node)
   }
   const queue = { key: LOCK, dir: true, children } as unknown as Node
-  expect(standing(queue, keyOf(2000))).toEqual({ behind: keyOf(1999) })
+  expect(positionOf(queue, keyOf(2000))).toEqual({ behind: keyOf(1999) })
   firstPlace(queue, () => true)
   expect(looks).toBeLessThan(4 * 2 * 2000)
 })

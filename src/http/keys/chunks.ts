@@ -1,46 +1,48 @@
 /**
- * Sends an answer that is made in pieces: in slices of the loop, and no faster than its client reads.
- *
- * Owns: gathering pieces, head and chunks, giving way to other work, to the socket and to clients that have gone. Leaves to others:
- * the text, and how many such answers there may be.
+ * Sends a response whose body is generated in chunks. The work runs in time slices, and no faster than the client reads.
  */
 import type { ServerResponse } from 'node:http'
 import type { HeaderPairs } from '../access/cors.ts'
 import { failRequest } from '../response/internal-errors.ts'
 import { closeIfUnread, LENGTH_BYTES_MAX, send, sendHead } from '../response/send.ts'
-import type { Slices } from './slices.ts'
+import type { TimeSlicer } from './time-slicer.ts'
 
-/** Characters gathered before they are handed to the socket. */
-const PIECE_CHARS = 256 * 1024
+/** How many characters are collected before they are written to the socket. */
+const CHUNK_CHARS = 256 * 1024
 
-/** Yields text, and now and then nothing, which only gives way; returns the last of the text. */
-export type Pieces = Generator<string, string, void>
+/** Yields chunks of text and returns the last one. An empty chunk only lets other work run. */
+export type Chunks = Generator<string, string, void>
 
-export interface PiecesOptions {
-  /** Missing: 200. */
+export interface SendChunksOptions {
+  /** Defaults to 200. */
   readonly status?: number
   readonly pairs: HeaderPairs
-  readonly slices: Slices
-  /** For how long the client may leave what it got unread. Milliseconds. */
+  readonly slices: TimeSlicer
+  /** How long the client may leave sent data unread. */
   readonly stallMsMax: number
-  /** Whether a first slice may be made before this returns. */
+  /** Whether the first slice may run before `sendChunks` returns. */
   readonly isSmall: boolean
 }
 
-/** Answers. `done` is called once, when nothing is left to do. */
-export function sendPieces(response: ServerResponse, pieces: Pieces, options: PiecesOptions, done: () => void): void {
+/** Sends the response. `done` is called once, when the work has ended. */
+export function sendChunks(
+  response: ServerResponse,
+  chunks: Chunks,
+  options: SendChunksOptions,
+  done: () => void,
+): void {
   const { status = 200, pairs, slices, stallMsMax, isSmall } = options
   const isHead = response.req.method === 'HEAD'
   let started = false
-  let waiting = false
-  /** Not sent yet. */
+  let awaitingDrain = false
+  /** The text that has not been sent yet. */
   let text = ''
 
   const write = (last: boolean): boolean => {
-    const piece = text
+    const chunk = text
     text = ''
     if (!started && (last || isHead)) {
-      if (last) send(response, status, pairs, piece, stallMsMax)
+      if (last) send(response, status, pairs, chunk, stallMsMax)
       else {
         sendHead(response, status, pairs)
         response.end()
@@ -50,7 +52,7 @@ export function sendPieces(response: ServerResponse, pieces: Pieces, options: Pi
     }
     if (!started) sendHead(response, status, pairs)
     started = true
-    const drained = response.write(Buffer.from(piece))
+    const drained = response.write(Buffer.from(chunk))
     if (last) {
       response.end()
       closeIfUnread(response, stallMsMax)
@@ -64,7 +66,7 @@ export function sendPieces(response: ServerResponse, pieces: Pieces, options: Pi
         done()
         return true
       }
-      const next = pieces.next()
+      const next = chunks.next()
       if (next.done === true) {
         text += next.value
         write(true)
@@ -77,38 +79,38 @@ export function sendPieces(response: ServerResponse, pieces: Pieces, options: Pi
         done()
         return true
       }
-      if (text.length < PIECE_CHARS && !pause()) continue
-      // Whether an answer has a length or chunks depends on its size alone, not on how busy this member is.
+      if (text.length < CHUNK_CHARS && !pause()) continue
+      // Whether a response has a `Content-Length` or is chunked must depend only on its size, not on the member's load.
       if (text === '' || (!started && text.length <= LENGTH_BYTES_MAX)) return false
       if (write(false)) return false
-      waiting = true
+      awaitingDrain = true
       return true
     }
   }
 
-  /** Goes on once the client has read; one that does not read is let go. */
+  /** Continues once the socket has drained. A client that does not read is disconnected. */
   const proceed = (): void => {
-    if (!waiting) {
+    if (!awaitingDrain) {
       slices.add(run)
       return
     }
-    waiting = false
+    awaitingDrain = false
     const timer = setTimeout(() => response.destroy(), stallMsMax)
-    const settle = (): void => {
+    const resume = (): void => {
       clearTimeout(timer)
-      response.off('drain', settle)
-      response.off('close', settle)
+      response.off('drain', resume)
+      response.off('close', resume)
       slices.add(run)
     }
-    response.on('drain', settle)
-    response.on('close', settle)
+    response.on('drain', resume)
+    response.on('close', resume)
   }
 
   const run = (pause: () => boolean): boolean => {
     try {
-      const over = work(pause)
-      if (over && waiting) proceed()
-      return over
+      const isDone = work(pause)
+      if (isDone && awaitingDrain) proceed()
+      return isDone
     } catch (error) {
       done()
       failRequest(response, error)
@@ -116,6 +118,6 @@ export function sendPieces(response: ServerResponse, pieces: Pieces, options: Pi
     }
   }
 
-  if (!isSmall || !slices.first(work)) slices.add(run)
-  else if (waiting) proceed()
+  if (!isSmall || !slices.runNow(work)) slices.add(run)
+  else if (awaitingDrain) proceed()
 }

@@ -1,46 +1,46 @@
 /**
- * Long pieces of work, a slice at a time.
+ * Runs long tasks in time slices, so that they do not block the event loop.
  *
- * Owns: that all of them together hold the loop for one slice per pass, in turns, however many there are; and those that may
- * begin at once for another.
+ * All queued tasks share one slice per event loop iteration, in round-robin order. Tasks that start immediately share a second slice.
  */
 
-/** Works until `pause` says that the slice is over. Returns true when all is done. */
+/** A task that works until `pause` returns true, which marks the end of the slice. Returns true when it has finished. */
 export type SlicedWork = (pause: () => boolean) => boolean
 
-/** Runs long work in the gaps between other events of the loop. */
-export class Slices {
+export class TimeSlicer {
   readonly #sliceMsMax: number
   readonly #queue: SlicedWork[] = []
   #scheduled = false
-  /** What `first` has taken of this pass. Milliseconds. */
+  /** The time that `runNow` has used in this iteration. */
   #spentMs = 0
 
   constructor(sliceMsMax: number) {
     this.#sliceMsMax = sliceMsMax
   }
 
-  /** Adds work; it begins in a later pass of the loop. */
+  /** Queues a task. It starts in a later event loop iteration. */
   add(work: SlicedWork): void {
     this.#queue.push(work)
     this.#schedule()
   }
 
   /**
-   * Does a first slice at once, if others have left some of it in this pass; true when that was all. Otherwise call `add` to
-   * go on, or to begin.
+   * Runs a task immediately, for as long as this iteration's slice has time left. Returns true if the task finished. Otherwise the caller
+   * must queue it with `add`.
    */
-  first(work: SlicedWork): boolean {
+  runNow(work: SlicedWork): boolean {
     const leftMs = this.#sliceMsMax - this.#spentMs
     if (leftMs <= 0) return false
     const startMs = performance.now()
-    const over = work(pauseAt(startMs + leftMs))
+    const isDone = work(pauseAt(startMs + leftMs))
     this.#spentMs += performance.now() - startMs
     this.#schedule()
-    return over
+    return isDone
   }
 
-  /** Work that ends early leaves the rest of the slice to the next. Otherwise short listings would each wait for a pass of their own. */
+  /**
+   * A task that finishes early leaves the rest of the slice to the next one. Otherwise each short listing would wait for its own iteration.
+   */
   #runSlice(): void {
     const pause = pauseAt(performance.now() + this.#sliceMsMax)
     for (let left = this.#queue.length; left > 0; left -= 1) {

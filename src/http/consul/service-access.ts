@@ -1,34 +1,37 @@
 /**
- * Who asks Consul's API, and which services they may see.
+ * Authentication for Consul's API, and the check of which services a caller may see.
  *
- * Owns: the token, which is one of muster's or `USER:PASSWORD`, and the right that a service takes.
+ * A Consul token is either a muster token or `USER:PASSWORD`.
  */
 
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { TOKEN_PATTERN } from '../../api.ts'
 import type { Caller } from '../access/caller.ts'
-import { mayAccess } from '../access/rights.ts'
+import { mayAccess } from '../access/key-authorizer.ts'
 
-export interface Reader {
-  /** Equal for two readers only if they see the same. */
+export interface ServiceAccess {
+  /** A cache key. It is equal for two callers only if they may see the same services. */
   readonly key: string
   mayRead(service: string): boolean
 }
 
-const ANYBODY: Reader = { key: '', mayRead: () => true }
+const UNRESTRICTED: ServiceAccess = { key: '', mayRead: () => true }
 
-/** @param directory Of all services. */
-export function readerOf(caller: Caller, directory: string): Reader {
-  if (caller.identity === 'unchecked') return ANYBODY
-  // A guest may be allowed to list a directory and not its hidden records, which these answers show.
+/** @param directory The directory that contains all services. */
+export function serviceAccessOf(caller: Caller, directory: string): ServiceAccess {
+  if (caller.identity === 'unchecked') return UNRESTRICTED
+  // A guest may be allowed to list a directory but not its hidden records, which these responses include.
   const mayRead = (name: string): boolean =>
     mayAccess(caller, 'read', `${directory}/${name}`, true) &&
     mayAccess(caller, 'read', `${directory}/${name}/_meta`, true)
   return { key: caller.user === undefined ? 'guest' : `user ${caller.user.user}`, mayRead }
 }
 
-/** A hook that turns a token into the header that the guard knows. As in Consul, the parameter comes before the headers. */
-export function tokenAsLogin(
+/**
+ * A hook that turns a Consul token into the `Authorization` header that the guard reads. As in Consul, the query parameter takes precedence
+ * over the headers.
+ */
+export function tokenToAuthorization(
   { raw: { headers }, query }: FastifyRequest,
   _reply: FastifyReply,
   done: () => void,

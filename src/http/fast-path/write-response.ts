@@ -1,12 +1,15 @@
-/** Answers as bytes, the same as `../response/send.ts` has `node:http` write. */
+/** Serializes fast-path responses, byte for byte as `../response/send.ts` does through `node:http`. */
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Answer } from '../keys/reply.ts'
+import type { BufferedResponse } from '../keys/responses.ts'
 import { httpDate } from '../response/date.ts'
 import { closeSocketIfUnread, LARGE_BYTES, LENGTH_BYTES_MAX } from '../response/send.ts'
 
-/** @param bytes Undefined: the body comes in chunks. */
-export function headText(status: number, pairs: Answer['pairs'], isLast: boolean, bytes?: number): string {
+/**
+ * Formats the status line and headers.
+ * @param bytes The length of the body, or undefined for chunked encoding.
+ */
+export function headText(status: number, pairs: BufferedResponse['pairs'], isLast: boolean, bytes?: number): string {
   let head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n`
   for (let at = 0; at < pairs.length; at += 2) head += `${pairs[at]}: ${pairs[at + 1]}\r\n`
   head += `Date: ${httpDate()}\r\n`
@@ -16,24 +19,31 @@ export function headText(status: number, pairs: Answer['pairs'], isLast: boolean
     : `${head}Content-Length: ${bytes}\r\n${last}\r\n`
 }
 
-/** What is still to be sent of an answer in chunks. Either part may be empty. */
-export interface Rest {
+/** The unsent part of a chunked response. Either field may be empty. */
+export interface ResponseRemainder {
   readonly head: string
   readonly body: string
 }
 
-export function writeAnswer(socket: Socket, answer: Answer | Rest, isLast: boolean, stallMsMax: number): void {
-  const isBegun = 'head' in answer
-  const { body } = answer
+export function writeResponse(
+  socket: Socket,
+  response: BufferedResponse | ResponseRemainder,
+  isLast: boolean,
+  stallMsMax: number,
+): void {
+  const isRemainder = 'head' in response
+  const { body } = response
   const bytes = Buffer.byteLength(body)
-  const isChunked = isBegun || answer.isChunked === true || bytes > LENGTH_BYTES_MAX
-  const head = isBegun ? answer.head : headText(answer.status, answer.pairs, isLast, isChunked ? undefined : bytes)
+  const isChunked = isRemainder || response.isChunked === true || bytes > LENGTH_BYTES_MAX
+  const head = isRemainder
+    ? response.head
+    : headText(response.status, response.pairs, isLast, isChunked ? undefined : bytes)
   const text = isChunked ? `${head}${chunkOf(body, bytes)}0\r\n\r\n` : head + body
   if (!socket.write(text, bytes === body.length ? 'latin1' : 'utf8')) socket.pause()
   if (bytes > LARGE_BYTES) closeSocketIfUnread(socket, stallMsMax)
 }
 
-/** An empty chunk would end the answer. */
+/** Frames text as an HTTP chunk. Empty text yields nothing, because an empty chunk would end the response. */
 export function chunkOf(text: string, bytes = Buffer.byteLength(text)): string {
   return bytes === 0 ? '' : `${bytes.toString(16)}\r\n${text}\r\n`
 }

@@ -1,35 +1,38 @@
 /**
- * What a caller may read of a range of keys, and since when.
+ * Computes which parts of a key range a caller may read, and when those permissions last changed.
  *
- * A pattern of a role is a range too. So a query is narrowed before it looks at any key, and keys that the caller may not read neither
- * wake it nor show in its index.
+ * A role's pattern is a range too. So a query is narrowed before it reads any key, and keys that the caller may not read neither wake it
+ * nor affect its index.
  */
 
 import { type AuthRecords, GUEST } from '../../auth/records.ts'
 import type { Caller } from '../access/caller.ts'
-import { mayAccess } from '../access/rights.ts'
+import { mayAccess } from '../access/key-authorizer.ts'
 import type { StoreView } from '../ports.ts'
 import { covers, type KeyRange } from './key-range.ts'
 
-/** No two of them overlap. */
-export function readableRanges(records: AuthRecords, caller: Caller, asked: KeyRange): readonly KeyRange[] {
-  if (caller.identity === 'unchecked') return [asked]
-  if (!asked.isPrefix) return mayAccess(caller, 'read', asked.path) ? [asked] : []
+/** Returns the parts of the requested range that the caller may read. They do not overlap. */
+export function readableRanges(records: AuthRecords, caller: Caller, requested: KeyRange): readonly KeyRange[] {
+  if (caller.identity === 'unchecked') return [requested]
+  if (!requested.isPrefix) return mayAccess(caller, 'read', requested.path) ? [requested] : []
   const granted = rolesOf(caller)
     .flatMap((name) => records.role(name)?.permissions.kv.read ?? [])
     .map(rangeOf)
-  if (granted.some(({ path, isPrefix }) => isPrefix && asked.path.startsWith(path))) return [asked]
+  if (granted.some(({ path, isPrefix }) => isPrefix && requested.path.startsWith(path))) return [requested]
   const ranges: KeyRange[] = []
   // A pattern may hold half a surrogate pair, which no path does.
-  for (const range of granted.filter(({ path }) => covers(asked, path) && path.isWellFormed()).sort(widerFirst)) {
+  for (const range of granted.filter(({ path }) => covers(requested, path) && path.isWellFormed()).sort(widerFirst)) {
     const last = ranges.at(-1)
     if (last === undefined || !covers(last, range.path)) ranges.push(range)
   }
   return ranges
 }
 
-/** A store index since which their rights have not changed. Other users and new tokens do not move it: Spring reloads at every new index. */
-export function rightsIndex({ auth }: StoreView, records: AuthRecords, caller: Caller): number {
+/**
+ * Returns a store index since which the caller's permissions have not changed. Changes to other users and new tokens do not advance it,
+ * because Spring reloads at every new index.
+ */
+export function permissionsIndex({ auth }: StoreView, records: AuthRecords, caller: Caller): number {
   const { user } = caller
   const roles = rolesOf(caller).filter((name) => !records.isBuiltIn(name))
   const indexes = roles.map((name) => auth.writtenAt(`roles/${name}`))
