@@ -15,7 +15,7 @@ import { settleAnnouncing } from '../../src/catalog/settings.ts'
 import { Members } from '../../src/client/cluster/members.ts'
 import { ClientError } from '../../src/client/errors.ts'
 import { EndpointSync } from '../../src/client/failover/endpoint-sync.ts'
-import { isNothingThere, Keys } from '../../src/client/keys/keys.ts'
+import { isNotFoundError, Keys } from '../../src/client/keys/keys.ts'
 import { Prefix } from '../../src/client/keys/prefix.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
 import { asClientError } from '../../src/client/transport/failures.ts'
@@ -114,7 +114,7 @@ export class SimulatedAgent {
     }
     for (const { drains } of this.instances) {
       await persist(() => this.#client.get(drains, { recursive: true, quorum: true })).catch((error) => {
-        if (!isNothingThere(error)) throw error
+        if (!isNotFoundError(error)) throw error
       })
     }
     this.#ends.adopt(new EndpointSync(this.#http, new Members(this.#http), this.#options), (sync) => sync.close())
@@ -141,7 +141,7 @@ export class SimulatedAgent {
         if (/^HTTP\/1.1 [^2]/.test(text) || isMoving()) return void socket.destroy()
         next = Math.max(next, Number(/"index":(\d+)/.exec(text)?.[1] ?? 0) + 1)
         failures = 0
-        http.streams.tried(true)
+        http.streams.recordAttempt(true)
         opened()
       })
       socket.write(this.#wire.textOf(endpoint, { method: 'GET', target }))
@@ -150,8 +150,8 @@ export class SimulatedAgent {
       endPoll()
       if (isMoving()) continue
       const error = asClientError(new Error('the stream has ended'), endpoint, true)
-      http.leave(endpoint, error)
-      await http.rest({ method: 'GET', target }, ++failures, error)
+      http.failOver(endpoint, error)
+      await http.backOff({ method: 'GET', target }, ++failures, error)
     }
   }
 

@@ -7,13 +7,13 @@ import { connect, type SecureContext, type TLSSocket } from 'node:tls'
 import { Semaphore } from '../../src/agents/register/semaphore.ts'
 import { CONNECT_MS_MAX } from '../../src/client/options.ts'
 import {
-  type AnswerBody,
-  type Ask,
-  type Carrier,
-  type OpenAnswer,
-  openAnswer,
-  type RawHead,
-} from '../../src/client/transport/carrier.ts'
+  type RawResponse,
+  type Request,
+  type ResponseBody,
+  type StreamingResponse,
+  sendWithRedirects,
+  type Transport,
+} from '../../src/client/transport/transport.ts'
 
 /**
  * Of all agents of this process. Real ones have a CPU each. Here a thousand handshakes at once would make every agent late for its own
@@ -22,7 +22,7 @@ import {
 const HANDSHAKES = new Semaphore(16)
 const STREAM_HANDSHAKES = new Semaphore(2)
 
-export class BareWire implements Carrier {
+export class BareWire implements Transport {
   readonly #secureContext: SecureContext
   readonly #token: string
   /** Those that wait for no answer, by origin. */
@@ -35,15 +35,15 @@ export class BareWire implements Carrier {
     this.#token = token
   }
 
-  send(endpoint: string, ask: Ask, timeoutMs: number): Promise<OpenAnswer> {
-    return openAnswer(endpoint, ask.target, (origin) => this.#request(origin, ask, timeoutMs))
+  send(endpoint: string, ask: Request, timeoutMs: number): Promise<StreamingResponse> {
+    return sendWithRedirects(endpoint, ask.target, (origin) => this.#request(origin, ask, timeoutMs))
   }
 
   isNeverSent(): boolean {
     return false
   }
 
-  shed(endpoint: string): void {
+  closeSpareConnections(endpoint: string): void {
     for (const [origin, socket] of this.#idle) if (origin !== endpoint) socket.destroy()
   }
 
@@ -85,7 +85,7 @@ export class BareWire implements Carrier {
 
   textOf(
     origin: string,
-    { method, target, form, contentType = 'application/x-www-form-urlencoded', isAnonymous }: Ask,
+    { method, target, form, contentType = 'application/x-www-form-urlencoded', isAnonymous }: Request,
   ): string {
     const login = isAnonymous === true ? '' : `authorization: Bearer ${this.#token}\r\n`
     const body =
@@ -93,7 +93,7 @@ export class BareWire implements Carrier {
     return `${method} ${target} HTTP/1.1\r\nhost: ${origin.slice('https://'.length)}\r\nconnection: keep-alive\r\n${login}x-muster-login: explain\r\n${body}`
   }
 
-  async #request(origin: string, ask: Ask, timeoutMs: number): Promise<RawHead> {
+  async #request(origin: string, ask: Request, timeoutMs: number): Promise<RawResponse> {
     const socket = this.#idle.get(origin) ?? (await this.open(origin))
     if (socket.destroyed) throw new Error('no connection')
     if (this.#idle.get(origin) === socket) this.#idle.delete(origin)
@@ -120,7 +120,7 @@ export class BareWire implements Carrier {
 }
 
 /** Undefined: it is not complete yet. */
-function answerIn(text: string): RawHead | undefined {
+function answerIn(text: string): RawResponse | undefined {
   const bodyAt = text.indexOf('\r\n\r\n') + 4
   if (bodyAt < 4) return undefined
   const headers: Record<string, string> = {}
@@ -131,6 +131,6 @@ function answerIn(text: string): RawHead | undefined {
   // JSON has no CR, so every second piece is a chunk.
   const pieces = text.slice(bodyAt).split('\r\n')
   const whole = length === undefined ? pieces.filter((_, at) => at % 2 === 1).join('') : text.slice(bodyAt)
-  const body = { text: async () => whole, dump: async () => {} } as AnswerBody
+  const body = { text: async () => whole, dump: async () => {} } as ResponseBody
   return { status: Number(text.slice(9, 12)), headers: { ...headers, 'content-length': String(whole.length) }, body }
 }

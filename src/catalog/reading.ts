@@ -6,7 +6,7 @@
  */
 import pMap from 'p-map'
 import { ApiError } from '../client/errors.ts'
-import { isNothingThere, type Keys } from '../client/keys/keys.ts'
+import { isNotFoundError, type Keys } from '../client/keys/keys.ts'
 import { idIn, instancesIn, type LookOptions, type ServicePlace, topOf, type Values } from './instance-list.ts'
 import { metaDirectory, serviceDirectory } from './layouts/services.ts'
 import type { ServiceInstance } from './record.ts'
@@ -111,7 +111,7 @@ export async function readValues(client: Keys, directory: string, options: ReadO
   } catch (error) {
     // A service's name may be so long that no key fits below it.
     const isTooLong = error instanceof ApiError && error.keyLimit !== undefined
-    if (!isTooLong && !isNothingThere(error)) throw error
+    if (!isTooLong && !isNotFoundError(error)) throw error
     return { values, directories, isThere: false, index: error.index, isStale: error.stale }
   }
 }

@@ -3,7 +3,7 @@
 import { ErrorCode } from '../api.ts'
 import { ApiError } from '../client/errors.ts'
 import type { Keys } from '../client/keys/keys.ts'
-import { isNothingThere } from '../client/keys/keys.ts'
+import { isNotFoundError } from '../client/keys/keys.ts'
 import { placeOf } from './instance-list.ts'
 import { UNCONFIRMED_SUFFIX } from './layouts/services.ts'
 
@@ -23,7 +23,7 @@ export async function* removeUnconfirmed(
       await client.cad(path, { prevIndex })
       return true
     } catch (error) {
-      if (isNothingThere(error) || (error instanceof ApiError && error.code === ErrorCode.compareFailed)) return false
+      if (isNotFoundError(error) || (error instanceof ApiError && error.code === ErrorCode.compareFailed)) return false
       throw error
     }
   }
@@ -41,7 +41,7 @@ async function indexesIn(client: Keys, directory: string): Promise<readonly (rea
     const { node } = await client.get(directory, { quorum: true, sorted: true })
     return (node.nodes ?? []).map(({ key = '', modifiedIndex = 0 }) => [key, modifiedIndex])
   } catch (error) {
-    if (isNothingThere(error)) return []
+    if (isNotFoundError(error)) return []
     throw error
   }
 }

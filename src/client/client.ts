@@ -1,11 +1,11 @@
 /**
- * The v2 API from Node.js: keys, listings, watches, members. Works against muster and against etcd 0.4 to 3.5.
+ * `MusterClient`, the client for the v2 API: keys, listings, watches and members. It works with muster and with etcd 0.4 to 3.5.
  *
- * Owns: the client that programs use, with connections for a long life. Leaves to others: everything that it can do (cluster-client).
+ * It is a `ClusterClient` with the connection pools that a long-lived program needs.
  */
 import { ClusterClient } from './cluster-client.ts'
 import type { ClientOptions } from './options.ts'
-import { Wire } from './transport/wire.ts'
+import { UndiciTransport } from './transport/undici-transport.ts'
 
 /**
  * A client of one cluster. Close it at the end, or bind it with `await using`.
@@ -17,8 +17,8 @@ import { Wire } from './transport/wire.ts'
  * ```
  */
 export class MusterClient extends ClusterClient {
-  /** @throws RangeError on an endpoint that is none, and on numbers that make no sense. */
+  /** @throws RangeError for an invalid endpoint or numeric option. */
   constructor(options: ClientOptions) {
-    super(options, (settings) => new Wire(settings))
+    super(options, (settings) => new UndiciTransport(settings))
   }
 }

@@ -1,10 +1,10 @@
 /**
- * What can go wrong for a client, as errors with a stable `code`.
+ * The client's error classes. Each error has a stable `code`, and shows whether the request may have been applied.
  *
- * Owns: the classes, and what each says about the fate of a request. Leaves to others: telling which one it is (failures).
+ * `transport/failures.ts` creates them from responses and connection errors.
  */
 
-/** Codes of conditions between this process and the servers. Those that servers answer with are numbers (`ErrorCode`). */
+/** Codes of failures that the client detects itself. Errors from a server have numeric codes (`ErrorCode`). */
 export type ClientErrorCode =
   | 'MUSTER_CLIENT_UNREACHABLE'
   | 'MUSTER_CLIENT_TIMEOUT'
@@ -17,9 +17,9 @@ export type ClientErrorCode =
   | 'MUSTER_CLIENT_NO_LEADER'
   | 'MUSTER_CLIENT_OTHER_CLUSTER'
 
-/** What an error says about the request. */
-export interface Fate {
-  /** The request was surely not applied. */
+/** The properties of a failure that decide whether a request can be retried. */
+export interface FailureTraits {
+  /** The request was certainly not applied. */
   readonly definite: boolean
   /** The same request may succeed later. */
   readonly retriable: boolean
@@ -29,47 +29,50 @@ export interface Fate {
 /** Any failure of a request. */
 export class ClientError extends Error {
   override readonly name: string = 'ClientError'
-  /** A condition's name, or the number of an error of the v2 API. */
+  /** A `ClientErrorCode`, or the number of a v2 API error. */
   readonly code: ClientErrorCode | number
-  /** True: the request was surely not applied. False: nobody knows; it may still be. */
+  /** True if the request was certainly not applied. False if it may have been applied, or may still be. */
   readonly definite: boolean
-  /** Whether the same request may succeed later. Repeat a write blindly only when it does no harm twice, or `definite`. */
+  /** Whether the same request may succeed later. Retry a write only if it is idempotent, or if `definite` is true. */
   readonly retriable: boolean
-  /** Store index at which it was decided. 0: not said, or no server decided. */
+  /** The store index at which the server rejected the request. 0 if unknown. */
   readonly index: number = 0
 
-  constructor(code: ClientErrorCode | number, message: string, fate: Fate) {
-    super(message, fate.cause === undefined ? undefined : { cause: fate.cause })
+  constructor(code: ClientErrorCode | number, message: string, traits: FailureTraits) {
+    super(message, traits.cause === undefined ? undefined : { cause: traits.cause })
     this.code = code
-    this.definite = fate.definite
-    this.retriable = fate.retriable
+    this.definite = traits.definite
+    this.retriable = traits.retriable
   }
 }
 
 export const LOGIN_VERDICTS = ['accepted', 'refused'] as const
 
-/** With status 401: `accepted`, a right is missing; `refused`, the password is wrong; undefined, the server does not say. */
+/**
+ * With status 401: `accepted` if a permission is missing, `refused` if the password is wrong, undefined if the server does not distinguish
+ * them.
+ */
 export type LoginVerdict = (typeof LOGIN_VERDICTS)[number] | undefined
 
-/** The server answered no. `code` is the API's number; 0 where the answer carried none (401 of a proxy, say). */
+/** An error response from a server. `code` is the API's error number, or 0 if the response has none, as with a proxy's 401. */
 export class ApiError extends ClientError {
   override readonly name = 'ApiError'
   override readonly code: number
   /** HTTP status. */
   readonly status: number
   override readonly index: number
-  /** The API's `cause`: commonly the key, or what was compared. Empty: none. */
+  /** The API's `cause` field, usually the key or the failed comparison. Empty if there is none. */
   readonly reason: string
-  /** The server's own words. */
+  /** The API's `message` field. */
   readonly sentence: string
-  /** A guest counts as accepted. */
+  /** A request without credentials counts as `accepted`. */
   login: LoginVerdict
-  /** The member said that its data may be old. A key that it does not find may exist. */
+  /** The member marked its data as possibly stale, so a key that it did not find may exist. */
   stale = false
 
   /**
-   * @param earlier The same call was sent before, with a fate that nobody knows: then neither is this one's.
-   * @param reads The request changes nothing, so it was surely not applied.
+   * @param earlier The error of an earlier attempt that may have been applied. It makes this error indefinite too.
+   * @param reads Whether the request is read-only, which makes the error definite.
    */
   constructor(
     status: number,
@@ -81,12 +84,13 @@ export class ApiError extends ClientError {
     reads = false,
   ) {
     const ofStatus = message === '' ? `status ${status}` : `status ${status}: ${message}`
-    const shown = code === 0 ? ofStatus : `${code} ${message}`
-    const passes = code === 300 || code === 301 || (code === 0 && status >= 500)
-    super(code, reason === '' ? shown : `${shown} (${reason})`, {
-      // 300 and 301 speak of a proposal that may yet be applied, unless it was refused at once.
-      definite: reads || (earlier === undefined && (!passes || isRefusedAtOnce(reason) || isRefusal(message))),
-      retriable: passes && keyLimitOf(reason) === undefined,
+    const text = code === 0 ? ofStatus : `${code} ${message}`
+    const isTransient = code === 300 || code === 301 || (code === 0 && status >= 500)
+    super(code, reason === '' ? text : `${text} (${reason})`, {
+      // With errors 300 and 301 the proposal may still be applied, unless it was rejected immediately.
+      definite:
+        reads || (earlier === undefined && (!isTransient || isRefusedAtOnce(reason) || isRejectedChange(message))),
+      retriable: isTransient && keyLimitOf(reason) === undefined,
       cause: earlier,
     })
     this.code = code
@@ -96,7 +100,7 @@ export class ApiError extends ClientError {
     this.sentence = message
   }
 
-  /** The name of the server's limit that refused this for good: the same request will be refused again. */
+  /** The name of the server limit that the key exceeds, if any. A retry would fail in the same way. */
   get keyLimit(): string | undefined {
     return keyLimitOf(this.reason)
   }
@@ -110,13 +114,13 @@ function isRefusedAtOnce(reason: string): boolean {
   )
 }
 
-/** It stays full until somebody makes room, so repeating a write at once would only delay the error. */
+/** Whether the store is out of space. That lasts until an operator frees some, so an immediate retry would only delay the error. */
 export function isStoreFull(error: ClientError): boolean {
   return error instanceof ApiError && error.reason.startsWith(NO_SPACE)
 }
 
-/** muster says of some changes that it has not made them, and what they have to wait for. */
-export function isRefusal(message: string): boolean {
+/** Whether an error message shows that muster rejected a change without applying it. The message says what to wait for. */
+export function isRejectedChange(message: string): boolean {
   return /\((MUSTER_MEMBERS_UNSETTLED|MUSTER_LAST_MEMBER|MUSTER_OVERLOADED)\)$/.test(message)
 }
 
@@ -124,7 +128,7 @@ function keyLimitOf(reason: string): string | undefined {
   return /\((key\w+Max) reached\)/.exec(reason)?.[1]
 }
 
-/** Whether the server knows who we are, and denies us. After a wrong password nobody knows what we may read. */
+/** Whether the login was accepted but lacks a permission. With a wrong password, the permissions are unknown. */
 export function isForbidden(error: unknown): boolean {
   return error instanceof ApiError && error.status === 401 && error.login === 'accepted'
 }

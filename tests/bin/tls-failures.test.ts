@@ -5,7 +5,7 @@ import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { refusalOf } from '../../src/client/transport/tls-failures.ts'
+import { certificateAlertOf } from '../../src/client/transport/tls-failures.ts'
 import { TestAuthority } from '../support/certificates.ts'
 import { NODE } from '../support/child.ts'
 import { MUSTER } from '../support/commands.ts'
@@ -97,7 +97,7 @@ test.each([
   ['SSL/TLS_ALERT_HANDSHAKE_FAILURE', undefined],
   ['WRONG_VERSION_NUMBER', undefined],
 ])('%s is the refusal: %s', (name, refusal) => {
-  expect(refusalOf(Object.assign(new Error('alert'), { code: `ERR_SSL_${name}` }))).toBe(refusal)
+  expect(certificateAlertOf(Object.assign(new Error('alert'), { code: `ERR_SSL_${name}` }))).toBe(refusal)
 })
 
 test('a server that speaks no TLS is told as one, once', async () => {

@@ -1,16 +1,16 @@
 /** The choice of a member that the client, the proxies and the tool share. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Choice, shuffled } from '../../src/client/failover/choice.ts'
+import { EndpointSelector, shuffled } from '../../src/client/failover/endpoint-selector.ts'
 
 function choiceOf(...urls) {
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => vi.useRealTimers())
-  return new Choice(urls, () => 5000)
+  return new EndpointSelector(urls, () => 5000)
 }
 
 test('one that failed is avoided for a while, and not returned to while the next works', () => {
   const choice = choiceOf('a', 'b', 'c')
-  expect([choice.failed('a'), choice.failed('a')]).toEqual([true, false])
+  expect([choice.markFailed('a'), choice.markFailed('a')]).toEqual([true, false])
   vi.advanceTimersByTime(4999)
   expect(choice.isAvoided('a')).toBe(true)
   vi.advanceTimersByTime(1)
@@ -19,13 +19,13 @@ test('one that failed is avoided for a while, and not returned to while the next
 
 test('one that failed stays behind the others until it answers', () => {
   const choice = choiceOf('a', 'b', 'c')
-  choice.failed('a')
+  choice.markFailed('a')
   choice.use('c')
   choice.use('gone')
   vi.advanceTimersByTime(5000)
   expect(choice.ordered()).toEqual(['c', 'b', 'a'])
-  choice.failed('a')
-  choice.worked('a')
+  choice.markFailed('a')
+  choice.markHealthy('a')
   expect(choice.ordered()).toEqual(['c', 'a', 'b'])
 })
 
@@ -33,7 +33,7 @@ test('those that stay keep their places, so that reads do not go back in time', 
   const choice = choiceOf('b', 'c')
   choice.set(['a', 'c', 'b', 'd'])
   expect(choice.all).toEqual(['b', 'c', 'a', 'd'])
-  choice.failed('c')
+  choice.markFailed('c')
   choice.set(['a'])
   choice.set(['a', 'c'])
   expect(choice.isAvoided('c')).toBe(false)

@@ -1,6 +1,6 @@
 /** Which server is asked: order, failures, what the cluster tells. */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { ENDPOINTS_MAX } from '../../src/client/failover/choice.ts'
+import { ENDPOINTS_MAX } from '../../src/client/failover/endpoint-selector.ts'
 import { Endpoints } from '../../src/client/failover/endpoints.ts'
 
 const [A, B, C] = ['http://a:1', 'http://b:1', 'http://c:1'] as const
@@ -39,11 +39,11 @@ describe('the one to ask', () => {
 
   test('stays the same until it fails, and is then the next', () => {
     const endpoints = new Endpoints([A, B, C], 'given')
-    endpoints.worked(A)
+    endpoints.markHealthy(A)
     expect(endpoints.pick([])).toBe(A)
-    endpoints.failed(A)
+    endpoints.markFailed(A)
     expect(endpoints.pick([])).toBe(B)
-    endpoints.worked(B)
+    endpoints.markHealthy(B)
     vi.advanceTimersByTime(120_000)
     // A may be well again, but nobody has a reason to change.
     expect(endpoints.pick([])).toBe(B)
@@ -55,25 +55,25 @@ describe('the one to ask', () => {
       let ms = 0
       for (; endpoints.pick([B]) !== A || endpoints.pick([]) !== A; ms += 500) {
         // B is down as well: whose time is over first is asked first.
-        endpoints.failed(B)
-        endpoints.failed(B)
+        endpoints.markFailed(B)
+        endpoints.markFailed(B)
         vi.advanceTimersByTime(500)
         if (ms > 100_000) break
       }
       return ms
     }
-    endpoints.failed(A)
-    endpoints.failed(B)
-    endpoints.failed(B)
+    endpoints.markFailed(A)
+    endpoints.markFailed(B)
+    endpoints.markFailed(B)
     const once = awayMs()
-    for (let failures = 0; failures < 5; failures += 1) endpoints.failed(A)
+    for (let failures = 0; failures < 5; failures += 1) endpoints.markFailed(A)
     expect(awayMs()).toBeGreaterThanOrEqual(once)
   })
 
   test('is one that this call has not tried, even one that failed before', () => {
     const endpoints = new Endpoints([A, B, C], 'given')
-    endpoints.failed(B)
-    endpoints.failed(C)
+    endpoints.markFailed(B)
+    endpoints.markFailed(C)
     expect(endpoints.pick([A])).toBe(B)
     expect(endpoints.pick([A, B])).toBe(C)
     expect([A, B, C]).toContain(endpoints.pick([A, B, C]))
@@ -81,30 +81,30 @@ describe('the one to ask', () => {
 
   test('when all have failed is the one whose time is over first', () => {
     const endpoints = new Endpoints([A, B, C], 'given')
-    for (const url of [A, A, A, B, C, C]) endpoints.failed(url)
+    for (const url of [A, A, A, B, C, C]) endpoints.markFailed(url)
     expect(endpoints.pick([])).toBe(B)
     expect(endpoints.pick([A, B, C])).toBe(B)
   })
 
   test('stays the same when a caller has named another, which is then well again', () => {
     const endpoints = new Endpoints([A, B], 'given')
-    endpoints.worked(A)
-    endpoints.worked(B, true)
+    endpoints.markHealthy(A)
+    endpoints.markHealthy(B, true)
     expect(endpoints.pick([])).toBe(A)
-    endpoints.failed(B)
-    endpoints.worked(B, true)
-    endpoints.failed(A)
+    endpoints.markFailed(B)
+    endpoints.markHealthy(B, true)
+    endpoints.markFailed(A)
     expect(endpoints.pick([])).toBe(B)
   })
 
   test('counts as new once it has answered', () => {
     const endpoints = new Endpoints([A, B], 'given')
-    for (let failures = 0; failures < 10; failures += 1) endpoints.failed(A)
-    endpoints.worked(A)
+    for (let failures = 0; failures < 10; failures += 1) endpoints.markFailed(A)
+    endpoints.markHealthy(A)
     expect(endpoints.pick([])).toBe(A)
-    endpoints.failed(A)
+    endpoints.markFailed(A)
     vi.advanceTimersByTime(1_000)
-    endpoints.failed(B)
+    endpoints.markFailed(B)
     expect(endpoints.pick([])).toBe(A)
   })
 })
@@ -122,7 +122,7 @@ describe('what the cluster tells', () => {
 
   test('takes nothing of what is known of failures', () => {
     const endpoints = new Endpoints([A, B], 'given')
-    endpoints.failed(A)
+    endpoints.markFailed(A)
     endpoints.learn([A, C])
     expect(endpoints.pick([])).toBe(B)
   })
@@ -130,7 +130,7 @@ describe('what the cluster tells', () => {
   test('removes the one in use when its member is gone', () => {
     const endpoints = new Endpoints([A], 'given')
     endpoints.learn([B])
-    endpoints.worked(B)
+    endpoints.markHealthy(B)
     expect(endpoints.current).toBe(B)
     endpoints.learn([C])
     expect(endpoints.current).toBe(A)

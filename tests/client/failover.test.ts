@@ -81,7 +81,7 @@ test('two short outages do not add up to a reason to follow a stranger', async (
   for (const isUp of [true, false, true, false]) {
     answer = isUp ? { identity: { clusterId: 'ours' } } : undefined
     if (isUp) cluster.matches('b', answer.identity)
-    if (!isUp || !cluster.isStranger('a')) expect(await cluster.accepts('a', { clusterId: 'other' })).toBe(false)
+    if (!isUp || !cluster.isForeign('a')) expect(await cluster.accepts('a', { clusterId: 'other' })).toBe(false)
     await new Promise(setImmediate)
     vi.advanceTimersByTime(10_000)
   }

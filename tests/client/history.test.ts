@@ -25,7 +25,7 @@ test.each([
 ])('of a server that is behind the history is %s', async (_, answer, kind) => {
   const history = new WatchedHistory({ index: 50, clusterId: 'one' })
   expect(
-    await history.judge(
+    await history.verify(
       POLLED,
       cluster(() => answer),
       '/a',
@@ -36,12 +36,12 @@ test.each([
 
 test('who may not ask waits on; who finds no majority asks again', async () => {
   const history = new WatchedHistory({ index: 50, clusterId: 'one' })
-  expect(await history.judge(POLLED, failing(false), '/a', undefined)).toEqual({ kind: 'lags' })
-  await expect(history.judge(POLLED, failing(true), '/a', undefined)).rejects.toThrow(ClientError)
+  expect(await history.verify(POLLED, failing(false), '/a', undefined)).toEqual({ kind: 'lags' })
+  await expect(history.verify(POLLED, failing(true), '/a', undefined)).rejects.toThrow(ClientError)
 })
 
 test('nobody is asked where nothing is missing', async () => {
   const history = new WatchedHistory({ index: 48, clusterId: 'one' })
-  expect(await history.judge(POLLED, failing(true), '/a', undefined)).toEqual({ kind: 'same' })
-  expect(await history.judge({ ...POLLED, index: 0 }, failing(true), '/a', undefined)).toEqual({ kind: 'same' })
+  expect(await history.verify(POLLED, failing(true), '/a', undefined)).toEqual({ kind: 'same' })
+  expect(await history.verify({ ...POLLED, index: 0 }, failing(true), '/a', undefined)).toEqual({ kind: 'same' })
 })

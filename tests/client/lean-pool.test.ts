@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from 'vitest'
 import { Http } from '../../src/client/transport/http.ts'
-import { Wire } from '../../src/client/transport/wire.ts'
+import { UndiciTransport } from '../../src/client/transport/undici-transport.ts'
 import { clientOf, errorOf } from '../support/odd-server.ts'
 import { SECURE, startSecureOdd } from '../support/secure-odd-server.ts'
 import { TcpProxy } from '../support/tcp-proxy.ts'
@@ -138,9 +138,9 @@ test('retries end with their budget, and answers earn new ones', async () => {
 
 test('the question for other members gets past requests that hang at the only known one', async () => {
   const server = await start()
-  const http = new Http({ ...SECURE, endpoints: [server.url], lean: true }, (settings) => new Wire(settings))
+  const http = new Http({ ...SECURE, endpoints: [server.url], lean: true }, (settings) => new UndiciTransport(settings))
   onTestFinished(() => http.close())
-  for (const target of ['/held/1', '/held/2']) http.ask({ method: 'GET', target }).catch(() => {})
+  for (const target of ['/held/1', '/held/2']) http.request({ method: 'GET', target }).catch(() => {})
   await server.holding()
   await Promise.all([http.probe(server.url, '/v2/members', true), server.release()])
   expect(server.asked.slice(0, 2)).toEqual(['GET /held/1', 'GET /v2/members'])

@@ -2,8 +2,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Members } from '../../src/client/cluster/members.ts'
 import { EndpointSync } from '../../src/client/failover/endpoint-sync.ts'
-import { openAnswer } from '../../src/client/transport/carrier.ts'
 import { Http } from '../../src/client/transport/http.ts'
+import { sendWithRedirects } from '../../src/client/transport/transport.ts'
 
 const URLS = ['http://a.test:1', 'http://b.test:1']
 const ROUND_MS = 30_000
@@ -15,7 +15,7 @@ async function start(answer = async () => {}) {
   const text = JSON.stringify({ members: URLS.map((url) => ({ clientURLs: [url] })) })
   const headers = { 'x-etcd-cluster-id': 'c1', 'content-length': `${text.length}` }
   const send = (endpoint, { target }) =>
-    openAnswer(endpoint, target, async () => {
+    sendWithRedirects(endpoint, target, async () => {
       asked.push(endpoint + target)
       await answer(endpoint + target)
       return { status: 200, headers, body: { text: async () => text } }
@@ -29,8 +29,8 @@ async function start(answer = async () => {}) {
     vi.useRealTimers()
   })
   await vi.advanceTimersByTimeAsync(1000)
-  http.streams.tried(true)
-  http.renewed(URLS[0], 30_000)
+  http.streams.recordAttempt(true)
+  http.onRenewed(URLS[0], 30_000)
   const during = async (ms) => {
     asked.length = 0
     await vi.advanceTimersByTimeAsync(ms)
@@ -51,9 +51,9 @@ test('while a stream tells of changes, it asks for the members in one round of t
 
 test('after a failure it asks for them at once only if no member is left', async () => {
   const { http, during } = await start()
-  http.leave(URLS[0], new Error('gone'))
+  http.failOver(URLS[0], new Error('gone'))
   expect(await during(2000)).toEqual([])
-  http.leave(URLS[1], new Error('gone'))
+  http.failOver(URLS[1], new Error('gone'))
   expect(await during(2000)).toHaveLength(1)
 })
 
@@ -74,7 +74,7 @@ test.for([
 test('it does not return to its own member while that is crowded', async () => {
   let isCrowded = true
   const { http, during } = await start(async (url) => (isCrowded && url.endsWith('/health') ? slowly() : undefined))
-  http.leave(URLS[0], new Error('gone'))
+  http.failOver(URLS[0], new Error('gone'))
   expect(await during(ROUND_MS + 4000)).toContain(`${URLS[0]}/health`)
   expect(http.endpoints.current).toBe(URLS[1])
   isCrowded = false

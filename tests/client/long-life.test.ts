@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { Credentials } from '../../src/client/transport/credentials.ts'
+import { ClientCredentials } from '../../src/client/transport/credentials.ts'
 import { TestAuthority } from '../support/certificates.ts'
 import { eventually } from '../support/eventually.ts'
 import { startHttp } from '../support/http-member.ts'
@@ -53,7 +53,7 @@ test('a view outlives a change of the password, whether the file or the cluster 
 test('certificates are replaced only by a whole pair', async () => {
   const ca = new TestAuthority()
   const { certFile, keyFile, trustedCaFile: caFile } = await ca.writeSide(await scratchDir())
-  const credentials = new Credentials({ tls: { certFile, keyFile, caFile } })
+  const credentials = new ClientCredentials({ tls: { certFile, keyFile, caFile } })
   const before = credentials.tls()
   const { cert, key } = ca.issue()
   for (const step of [

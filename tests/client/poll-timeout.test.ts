@@ -8,7 +8,7 @@ function lengths(eventsPerS: number, polls: number, pollMsMax = 30_000): readonl
   const all: number[] = []
   for (let nowMs = 5_000; all.length < polls; nowMs += pace.pollMs) {
     all.push(pace.pollMs / 1000)
-    pace.polled(Math.round((nowMs / 1000) * eventsPerS), nowMs)
+    pace.recordPoll(Math.round((nowMs / 1000) * eventsPerS), nowMs)
   }
   return all
 }
@@ -33,7 +33,7 @@ test('polls are never so short that they become a burden, nor longer than they m
 
 test('a server that was left behind counts as quiet', () => {
   const pace = new PollTimeout(30_000)
-  pace.polled(1_000, 1_000)
-  pace.polled(10, 2_000)
+  pace.recordPoll(1_000, 1_000)
+  pace.recordPoll(10, 2_000)
   expect(pace.pollMs).toBe(2_000)
 })

@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MusterClient } from '../../src/client/client.ts'
 import type { CallOptions } from '../../src/client/keys/key-options.ts'
-import { nodesOf } from '../../src/client/keys/listing-stream.ts'
+import { streamNodes } from '../../src/client/keys/listing-stream.ts'
 import { Prefix } from '../../src/client/keys/prefix.ts'
 import type { FailoverSeen, RequestSeen } from '../../src/client/options.ts'
 import { MusterClient as EntryClient } from '../../src/entry/client.ts'
@@ -233,7 +233,7 @@ test('a listing that nobody begins to read gives its connection back, and a clos
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   const body = new PassThrough()
-  const nodes = nodesOf({ body } as never, new Prefix(''), { interruption: () => undefined } as never, undefined)
+  const nodes = streamNodes({ body } as never, new Prefix(''), { interruption: () => undefined } as never, undefined)
   body.emit('error', new Error('the client was closed'))
   vi.advanceTimersByTime(60_000)
   expect(body.destroyed).toBe(true)

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { foldersOf, ViewTree } from '../../src/client/watch/view.ts'
-import { isAbout } from '../../src/client/watch/watch.ts'
+import { affectsPath } from '../../src/client/watch/watch.ts'
 import { anyCommand } from '../support/store-arbitraries.ts'
 import { StoreRig } from '../support/store-rig.ts'
 
@@ -19,7 +19,7 @@ test.for(['/', '/a'])('below %s', (top) => {
       const view = new ViewTree(top, 1_000, 1_000_000)
       for (const [command, looks] of all) {
         const { event } = rig.apply(command)
-        if (event && isAbout(top, true, event.node.key)) view.apply(event)
+        if (event && affectsPath(top, true, event.node.key)) view.apply(event)
         if (!looks) continue
         const nodes = [...view.nodes.values()].filter(({ path }) => path !== top)
         const expected = nodes.map(({ path, dir, value }) => (dir ? path : `${path}=${value}`))

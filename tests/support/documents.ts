@@ -3,7 +3,7 @@ import { apply, compare } from '../../src/agents/config/apply.ts'
 import { place } from '../../src/agents/config/place.ts'
 import { type Format, readText, type Wanted } from '../../src/agents/config/source.ts'
 import { writeDocument } from '../../src/agents/config/write.ts'
-import { documentOf, readStored } from '../../src/client/keys/document.ts'
+import { documentOf, readStoredDocument } from '../../src/client/keys/document.ts'
 import type { Keys } from '../../src/client/keys/keys.ts'
 import type { DocumentNode } from '../../src/document/node.ts'
 
@@ -18,5 +18,5 @@ export async function put(client: Keys, text: string | Wanted, prune = false): P
 }
 
 export async function exported(client: Keys, format: Format = 'yaml', prefix = '/app'): Promise<string> {
-  return writeDocument(prefix, documentOf(prefix, await readStored(client, prefix)), format)
+  return writeDocument(prefix, documentOf(prefix, await readStoredDocument(client, prefix)), format)
 }

@@ -10,7 +10,7 @@ import { MusterClient } from '../../src/client/client.ts'
 import { ClusterClient } from '../../src/client/cluster-client.ts'
 import type { ClientError } from '../../src/client/errors.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
-import { ShortWire } from '../../src/client/transport/short-wire.ts'
+import { NodeHttpTransport } from '../../src/client/transport/node-http-transport.ts'
 import { startHttp } from './http-member.ts'
 
 export interface OddServer {
@@ -48,7 +48,7 @@ export function clientOf(endpoints: readonly string[], options: Partial<ClientOp
 /** The same over the connections of commands that ask a few things and end. */
 export function shortClientOf(endpoints: readonly string[], options: Partial<ClientOptions> = {}): ClusterClient {
   const all = { endpoints, ...PATIENCE, ...options }
-  return closedInTheEnd(new ClusterClient(all, (settings) => new ShortWire(settings)))
+  return closedInTheEnd(new ClusterClient(all, (settings) => new NodeHttpTransport(settings)))
 }
 
 const PATIENCE = { order: 'given', timeoutMs: 2_000, retry: { delayMsMin: 1, delayMsMax: 20 } } as const

@@ -7,8 +7,8 @@
 
 import { existsSync, statSync } from 'node:fs'
 import process from 'node:process'
-import { withoutLogin } from '../../../src/client/failover/endpoints.ts'
-import { type Connection, readConnection } from '../../../src/client/transport/connection-file.ts'
+import { redactLogin } from '../../../src/client/failover/endpoints.ts'
+import { type ConnectionFile, readConnection } from '../../../src/client/transport/connection-file.ts'
 import { messageOf } from '../../../src/platform/coded-error.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { say } from './exit.ts'
@@ -56,7 +56,7 @@ export function areServersInVariables(): boolean {
 }
 
 /** A connection file, as it was when it was first read. */
-export interface NamedConnection extends Connection {
+export interface NamedConnection extends ConnectionFile {
   /** Undefined: it cannot be read again. */
   readonly file: string | undefined
 }
@@ -108,8 +108,7 @@ export function endpointsIn(list: string): readonly string[] {
   const all = listOf(list).map(normalized)
   const isUsable = (url: string): boolean => /^(https?:\/\/)?[^/@]+(\/[^/@]+)*$/i.test(url)
   if (!all.some(isUsable)) return all
-  for (const url of all)
-    if (!isUsable(url)) say(`skipping the endpoint ${withoutLogin(url)}: expected http://HOST:PORT`)
+  for (const url of all) if (!isUsable(url)) say(`skipping the endpoint ${redactLogin(url)}: expected http://HOST:PORT`)
   return all.filter(isUsable)
 }
 

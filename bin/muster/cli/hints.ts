@@ -5,7 +5,7 @@
  * that logs and etcdctl's errors keep of them. Leaves to others: usage errors (usage-hints), TLS (the client's tls-failures).
  */
 import { subscribe } from 'node:diagnostics_channel'
-import { nameTlsOptions } from '../../../src/client/transport/tls-failures.ts'
+import { setTlsOptionNames } from '../../../src/client/transport/tls-failures.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { writeError } from '../../../src/platform/standard-error.ts'
 
@@ -37,7 +37,7 @@ let given: Given = { hasLogin: false, usesDefaults: false, hasSource: false }
 /** Records how this process connects, and makes the client's TLS errors name our flags instead of its options. */
 export function noteConnection(facts: Partial<Given>): void {
   given = { ...given, ...facts }
-  nameTlsOptions({ ca: flagNames('ca-file'), cert: flagNames('cert-file', 'key-file') })
+  setTlsOptionNames({ ca: flagNames('ca-file'), cert: flagNames('cert-file', 'key-file') })
 }
 
 /** The line for a hint, without its line feed. Scripts and tests can tell it from etcdctl's lines by its prefix. */

@@ -8,9 +8,9 @@ import type { RequestOptions } from 'node:https'
 import process from 'node:process'
 import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
-import { Endpoints, withoutLogin } from '../../../src/client/failover/endpoints.ts'
+import { Endpoints, redactLogin } from '../../../src/client/failover/endpoints.ts'
 import { readPem } from '../../../src/client/transport/credentials.ts'
-import { tlsSentence } from '../../../src/client/transport/tls-failures.ts'
+import { describeTlsFailure } from '../../../src/client/transport/tls-failures.ts'
 import { messageOf } from '../../../src/platform/coded-error.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
 import { verifyingOptions } from '../../../src/platform/tls-trust.ts'
@@ -132,7 +132,7 @@ async function isHealthy(url: URL, options: RequestOptions, timeoutMs: number): 
   try {
     const { status, body } = await get(url, options, timeoutMs)
     const healthy = status === 200 && /"health":\s*"?true"?/.test(body)
-    report(healthy, `${withoutLogin(url.href)} says ${status} ${body.slice(0, 200)}`)
+    report(healthy, `${redactLogin(url.href)} says ${status} ${body.slice(0, 200)}`)
     hint(adviceOn(body))
     return healthy
   } catch (error) {
@@ -149,7 +149,7 @@ function get(
 ): Promise<{ readonly status: number; readonly body: string }> {
   return new Promise((done, failed) => {
     const signal = AbortSignal.timeout(Math.ceil(timeoutMs))
-    // By `import` it would cost three times as much, and this runs every few seconds; see src/client/transport/short-wire.ts.
+    // By `import` it would cost three times as much, and this runs every few seconds; see src/client/transport/node-http-transport.ts.
     const { request } = process.getBuiltinModule(url.protocol === 'https:' ? 'node:https' : 'node:http')
     const asked = request(url, { ...options, agent: false, signal }, (answer) => {
       text(answer).then((body) => done({ status: answer.statusCode ?? 0, body: body.trim() }), failed)
@@ -167,5 +167,5 @@ function report(healthy: boolean, text: string): void {
 /** The reason for an error of several addresses stands in its parts. */
 function reasonOf(error: unknown): string {
   if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ')
-  return tlsSentence(error) ?? messageOf(error)
+  return describeTlsFailure(error) ?? messageOf(error)
 }

@@ -11,7 +11,7 @@ import process from 'node:process'
 import type { Command } from 'commander'
 import { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
-import { ShortWire } from '../../../src/client/transport/short-wire.ts'
+import { NodeHttpTransport } from '../../../src/client/transport/node-http-transport.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { PublishedUrls } from '../cli/endpoints.ts'
 import { failureText, say } from '../cli/exit.ts'
@@ -71,7 +71,7 @@ async function run(flags: StatusFlags): Promise<number> {
       syncMs: 0,
       retry: { attemptsMax: 3 },
     }
-    await using client = new ClusterClient(options, (settings) => new ShortWire(settings))
+    await using client = new ClusterClient(options, (settings) => new NodeHttpTransport(settings))
     const published = flags.sync === false ? undefined : new PublishedUrls(client.endpoints)
     const report = reportOn(await surveyMembers(client, published))
     const attention = await attentionIn(client, report)

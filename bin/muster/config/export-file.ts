@@ -7,7 +7,7 @@ import { STORED_KEYS_MAX } from '../../../src/agents/config/bounds.ts'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { type ExportFormat, writeDocument } from '../../../src/agents/config/write.ts'
 import { SHELL_NAME } from '../../../src/agents/config/write-env.ts'
-import { documentOf, type KeyReader, readStored } from '../../../src/client/keys/document.ts'
+import { documentOf, type KeyReader, readStoredDocument } from '../../../src/client/keys/document.ts'
 import { commitCopy, formerCopyText } from '../../../src/disk/backup/former-copy.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { walk } from '../../../src/document/node.ts'
@@ -27,7 +27,7 @@ export function exportFile(command: Command, format: ExportFormat, flags: Export
   const { prefix, output = '-', local = false } = flags
   return withClient(command, async (client) => {
     const reader: KeyReader = { get: (path, options) => client.get(path, { ...options, quorum: !local }) }
-    const stored = await readStored(reader, prefix, { keysMax: STORED_KEYS_MAX })
+    const stored = await readStoredDocument(reader, prefix, { keysMax: STORED_KEYS_MAX })
     if (stored.top === undefined) throw new ConfigError('MUSTER_CONFIG_MISFIT', `there is nothing at ${prefix}`)
     demandDirectory(prefix, stored)
     const document = documentOf(prefix, stored)

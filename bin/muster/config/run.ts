@@ -8,7 +8,7 @@ import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
-import { ShortWire } from '../../../src/client/transport/short-wire.ts'
+import { NodeHttpTransport } from '../../../src/client/transport/node-http-transport.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { connectionOf } from '../cli/connection.ts'
@@ -28,7 +28,7 @@ export async function withClient(
 ): Promise<void> {
   try {
     const options = await connectionOf(command.optsWithGlobals())
-    await using client = new ClusterClient({ ...options, syncMs: 0 }, (settings) => new ShortWire(settings))
+    await using client = new ClusterClient({ ...options, syncMs: 0 }, (settings) => new NodeHttpTransport(settings))
     process.exitCode = await work(client, options)
   } catch (error) {
     if (!(error instanceof Error)) throw error

@@ -10,13 +10,18 @@
 
 import process from 'node:process'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
-import { Choice, shuffled } from '../../../src/client/failover/choice.ts'
+import { EndpointSelector, shuffled } from '../../../src/client/failover/endpoint-selector.ts'
 import { firstFresh } from '../../../src/client/failover/fresh-member.ts'
 import { failoverUrls } from '../../../src/client/failover/own-cluster.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { Http } from '../../../src/client/transport/http.ts'
-import { ShortWire } from '../../../src/client/transport/short-wire.ts'
-import { isPlain, isUnknownCa, refusalOf, tlsSentence } from '../../../src/client/transport/tls-failures.ts'
+import { NodeHttpTransport } from '../../../src/client/transport/node-http-transport.ts'
+import {
+  certificateAlertOf,
+  describeTlsFailure,
+  isPlaintextServer,
+  isUnknownCa,
+} from '../../../src/client/transport/tls-failures.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
@@ -81,18 +86,18 @@ export class Cluster {
   readonly #totalMs: number
   readonly #given: readonly string[]
   readonly #published: PublishedUrls
-  #choice: Choice
+  #choice: EndpointSelector
 
   private constructor(flags: ConnectionFlags, options: ClientOptions) {
     this.options = options
     this.#flags = flags
     this.debug = flags.debug === true
-    this.#http = new Http({ ...options, retry: { attemptsMax: 1 } }, (settings) => new ShortWire(settings))
+    this.#http = new Http({ ...options, retry: { attemptsMax: 1 } }, (settings) => new NodeHttpTransport(settings))
     this.#timeoutMs = timerMs(flags.timeout ?? TIMEOUT_MS_DEFAULT) || NO_LIMIT_MS
     this.#totalMs = timerMs(flags.totalTimeout ?? TOTAL_TIMEOUT_MS_DEFAULT)
     this.#given = shuffled(this.#http.endpoints.urls)
     this.#published = new PublishedUrls(this.#given)
-    this.#choice = new Choice(this.#given)
+    this.#choice = new EndpointSelector(this.#given)
   }
 
   /**
@@ -193,7 +198,7 @@ export class Cluster {
         if (error.code === 'MUSTER_CLIENT_OTHER_CLUSTER') {
           // The other advertised URLs will lead there too, and each would cost a round trip.
           for (const url of untried) if (!this.#given.includes(url)) untried.delete(url)
-          this.#choice = new Choice(this.#given)
+          this.#choice = new EndpointSelector(this.#given)
         }
         if (question.method !== 'GET') refusal ??= refusalIn(error)
         failures.push(etcdctlMessage(error, endpoint))
@@ -220,7 +225,7 @@ export class Cluster {
 
   #askOne(endpoint: string, question: Question, signal: AbortSignal | undefined): Promise<Reply> {
     const { method, target, body, json, waits } = question
-    return this.#http.ask({
+    return this.#http.request({
       method,
       target,
       endpoint,
@@ -234,7 +239,7 @@ export class Cluster {
   /** The cure for a failure of TLS, which etcdctl's message does not name. */
   #adviceOn(error: ClientError, endpoint: string): string | undefined {
     const cause = causeOf(error)
-    const sentence = tlsSentence(cause)
+    const sentence = describeTlsFailure(cause)
     if (sentence !== undefined) return `${endpoint}: ${sentence}`
     if (cause?.code !== 'UND_ERR_SOCKET' && cause?.code !== 'ECONNRESET') return undefined
     if (endpoint.startsWith('http:')) return httpsAdvice(endpoint)
@@ -259,7 +264,7 @@ export class Cluster {
       }
       const asked = failoverUrls(members).filter((url) => this.mayAsk(url))
       const isNew = [...asked].sort().join() !== [...this.endpoints].sort().join()
-      if (asked.length > 0 && isNew) this.#choice = new Choice(shuffled(asked))
+      if (asked.length > 0 && isNew) this.#choice = new EndpointSelector(shuffled(asked))
     } catch (error) {
       if (error instanceof CommandFailed) throw error
       const isOver = error instanceof AskFailed && error.isOverdue
@@ -331,9 +336,9 @@ function etcdctlMessage(error: ClientError, endpoint: string): string {
   if (error.code === 'MUSTER_CLIENT_TIMEOUT') return `client: endpoint ${endpoint} exceeded header timeout`
   if (error.code === 'MUSTER_CLIENT_OTHER_CLUSTER') return `client: ${error.message}`
   const cause = causeOf(error)
-  const refusal = refusalOf(cause)
+  const refusal = certificateAlertOf(cause)
   if (refusal !== undefined) return `remote error: tls: ${refusal}`
-  if (isPlain(cause)) return 'http: server gave HTTP response to HTTPS client'
+  if (isPlaintextServer(cause)) return 'http: server gave HTTP response to HTTPS client'
   if (isUnknownCa(cause)) return 'x509: certificate signed by unknown authority'
   const { code = '', address, port, hostname } = cause ?? {}
   const reason = REASONS[code]

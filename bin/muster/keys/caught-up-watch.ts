@@ -1,7 +1,7 @@
 /** A watch for a consumer that cannot read the keys again, such as a script that gets one change at a time. */
 import type { MusterClient } from '../../../src/client/client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
-import { isNothingThere } from '../../../src/client/keys/keys.ts'
+import { isNotFoundError } from '../../../src/client/keys/keys.ts'
 import { isRemoval } from '../../../src/client/keys/newest-change.ts'
 import type { EventJson, NodeJson } from '../../../src/client/keys/node.ts'
 import type { Position } from '../../../src/client/watch/history.ts'
@@ -53,7 +53,7 @@ async function read(
       const { node, index, clusterId } = await client.get(key, how)
       return { nodes: node.dir === true && !how.recursive ? [] : keysIn(node), index, clusterId }
     } catch (error) {
-      if (isNothingThere(error)) return { nodes: [], index: error.index, clusterId: '' }
+      if (isNotFoundError(error)) return { nodes: [], index: error.index, clusterId: '' }
       if (!(error instanceof ClientError) || !error.retriable) throw error
       await pause(backoffMs(failures, RETRY_MS_MAX, RETRY_MS_MIN), client.closed)
     }

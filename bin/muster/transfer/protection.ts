@@ -4,7 +4,7 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import type { CallOptions } from '../../../src/client/keys/key-options.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
-import { refusalOf } from '../../../src/client/transport/tls-failures.ts'
+import { certificateAlertOf } from '../../../src/client/transport/tls-failures.ts'
 
 export interface Protection {
   /** Whether authentication is enabled. */
@@ -60,7 +60,7 @@ async function requiresCertificate(
     await guest.request('GET', '/version', { signal, attemptsMax: 1 })
     return false
   } catch (error) {
-    if (error instanceof ClientError && refusalOf(error.cause) !== undefined) return true
+    if (error instanceof ClientError && certificateAlertOf(error.cause) !== undefined) return true
     throw error
   }
 }

@@ -12,7 +12,7 @@ import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { connectionText, readConnection } from '../../../src/client/transport/connection-file.ts'
-import { withFiles } from '../../../src/client/transport/credentials.ts'
+import { loadTlsFiles } from '../../../src/client/transport/credentials.ts'
 import { isTokenExpiring } from '../../../src/platform/expiry.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { DraftFile, replaceFile } from '../../../src/platform/replace-file.ts'
@@ -119,7 +119,7 @@ export async function addToken(
     note,
   })
   if (out === undefined) print([token])
-  else await replaceFile(out, connectionText({ endpoints, ca: withFiles(tls).ca, token }))
+  else await replaceFile(out, connectionText({ endpoints, ca: loadTlsFiles(tls).ca, token }))
   const life = expiration === undefined ? '' : `, valid until ${timeText(expiration)},`
   say(`the token ${id} of ${user}${life} ${out === undefined ? 'is shown only this once' : `is in ${out}`}`)
   if (user === 'root' && out !== undefined) await (await import('../init/root-token.ts')).passOnRootToken(out)

@@ -8,7 +8,7 @@
 import { ErrorCode, TRANSACTION_LIMITS } from '../../api.ts'
 import { ApiError, ClientError } from '../../client/errors.ts'
 import { type TxnChange, type TxnCondition, TxnError } from '../../client/keys/changes.ts'
-import { readStored, type Stored } from '../../client/keys/document.ts'
+import { readStoredDocument, type StoredDocument } from '../../client/keys/document.ts'
 import type { Keys } from '../../client/keys/keys.ts'
 import { isWithin, parentOf } from '../../document/node.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
@@ -25,7 +25,7 @@ type Client = Pick<Keys, 'get' | 'txn' | 'history'>
 
 export interface Comparison {
   readonly wanted: Wanted
-  readonly stored: Stored
+  readonly stored: StoredDocument
   readonly prune: boolean
   readonly plan: Plan
   /** Further conditions. If one fails, `apply` throws `Overtaken`. */
@@ -42,7 +42,7 @@ export interface Made {
 
 /** @throws ConfigError; ClientError. */
 export async function compare(client: Client, wanted: Wanted, prune: boolean): Promise<Comparison> {
-  const stored = await readStored(client, wanted.prefix, {
+  const stored = await readStoredDocument(client, wanted.prefix, {
     keysMax: STORED_KEYS_MAX,
     hidden: [...wanted.keys.keys()].filter((key) => /\/_[^/]*$/.test(key)),
     mayHaveShape: (directory) => prune || wanted.keys.has(directory),
@@ -52,7 +52,7 @@ export async function compare(client: Client, wanted: Wanted, prune: boolean): P
 }
 
 /** @throws ConfigError */
-export function demandDirectory(prefix: string, { top }: Stored): void {
+export function demandDirectory(prefix: string, { top }: StoredDocument): void {
   if (top !== undefined && top.dir !== true)
     throw new ConfigError('MUSTER_CONFIG_MISFIT', `${prefix} is a value, and a prefix has to be a directory`)
 }

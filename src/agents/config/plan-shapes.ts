@@ -4,7 +4,7 @@
  * Owns: keeping what the file does not mention, and that documents which lie inside each other say the same of the keys that they share.
  */
 import type { TxnChange } from '../../client/keys/changes.ts'
-import type { Stored } from '../../client/keys/document.ts'
+import type { StoredDocument } from '../../client/keys/document.ts'
 import { assemble } from '../../document/assemble.ts'
 import {
   byName,
@@ -55,7 +55,7 @@ export interface Outcome {
   readonly prune: boolean
 }
 
-export function planShapes(wanted: Wanted, stored: Stored, outcome: Outcome): ShapePlan {
+export function planShapes(wanted: Wanted, stored: StoredDocument, outcome: Outcome): ShapePlan {
   const { prefix, document } = wanted
   const shapes = shapesAfter(wanted, stored.shapes, outcome)
   const remarks = remarksOn(prefix, outcome.keys, stored.shapes, shapes)

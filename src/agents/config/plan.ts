@@ -4,7 +4,7 @@
  * Owns: what differs, what is removed, and the order. Keys with a TTL are never pruned: they are registrations, which no file knows.
  */
 import type { TxnChange } from '../../client/keys/changes.ts'
-import { documentOf, type Stored } from '../../client/keys/document.ts'
+import { documentOf, type StoredDocument } from '../../client/keys/document.ts'
 import { type DocumentNode, type KeyValues, parentOf, selfAndAncestors, walk } from '../../document/node.ts'
 import { shapeAt } from '../../document/shape.ts'
 import type { Entry } from './entries.ts'
@@ -37,7 +37,7 @@ export interface Plan {
 }
 
 /** @throws ConfigError where one side has a value and the other a directory, unless that is replaced; for pruning by an empty file. */
-export function planApply(given: Wanted, stored: Stored, prune: boolean): Plan {
+export function planApply(given: Wanted, stored: StoredDocument, prune: boolean): Plan {
   const { prefix } = given
   const present = new Map(walk(documentOf(prefix, stored), prefix))
   const wanted = keepSpellings(given, present)
@@ -105,7 +105,7 @@ function withinLists({ prefix, document }: Wanted, present: Nodes): (key: string
 }
 
 /** Where one side has a value and the other a directory. */
-function misfitsOf(wanted: Wanted, stored: Stored, isSwept: (key: string) => boolean): ReadonlySet<string> {
+function misfitsOf(wanted: Wanted, stored: StoredDocument, isSwept: (key: string) => boolean): ReadonlySet<string> {
   const misfits = new Set<string>()
   for (const [key, { value }] of wanted.keys) {
     if (!stored.keys.has(key) || (stored.keys.get(key)?.value === undefined) === (value === undefined)) continue
@@ -120,7 +120,7 @@ function misfitsOf(wanted: Wanted, stored: Stored, isSwept: (key: string) => boo
   return misfits
 }
 
-function writtenOf(wanted: Wanted, stored: Stored, replaced: ReadonlySet<string>): readonly [string, Entry][] {
+function writtenOf(wanted: Wanted, stored: StoredDocument, replaced: ReadonlySet<string>): readonly [string, Entry][] {
   const parents = new Set([...wanted.keys.keys()].map(parentOf))
   return [...wanted.keys].filter(([key, { value, ttl }]) => {
     const now = replaced.has(key) ? undefined : stored.keys.get(key)
@@ -135,7 +135,7 @@ function writtenOf(wanted: Wanted, stored: Stored, replaced: ReadonlySet<string>
 function emptiedBy(
   gone: ReadonlySet<string>,
   wanted: Wanted,
-  stored: Stored,
+  stored: StoredDocument,
   isSwept: (key: string) => boolean,
 ): readonly string[] {
   const occupied = new Set<string>()
@@ -150,13 +150,13 @@ function emptiedBy(
 }
 
 /** The `{}` and `[]` of a file. Another directory that looks empty may hold a lock, and would then differ for ever. */
-function emptyCollections(emptied: readonly string[], { shapes, keys }: Stored): readonly string[] {
+function emptyCollections(emptied: readonly string[], { shapes, keys }: StoredDocument): readonly string[] {
   const described = new Map([...shapes].flatMap(([directory, shape]) => [...walk(shape, directory)]))
   const parents = new Set([...keys.keys()].map(parentOf))
   return emptied.filter((key) => described.has(key) && !parents.has(key))
 }
 
-function keysAfter(wanted: Wanted, stored: Stored, gone: readonly string[]): KeyValues {
+function keysAfter(wanted: Wanted, stored: StoredDocument, gone: readonly string[]): KeyValues {
   const keys = new Map<string, string | undefined>([[wanted.prefix, undefined]])
   for (const [key, { value, expires }] of stored.keys) if (!expires) keys.set(key, value)
   for (const key of gone) keys.delete(key)

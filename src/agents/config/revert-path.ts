@@ -6,7 +6,7 @@
  */
 
 import { isForbidden } from '../../client/errors.ts'
-import { readStored, type Stored } from '../../client/keys/document.ts'
+import { readStoredDocument, type StoredDocument } from '../../client/keys/document.ts'
 import type { Keys } from '../../client/keys/keys.ts'
 import type { ChangeJson } from '../../client/keys/node.ts'
 import { indexOf } from '../../client/watch/watch.ts'
@@ -72,9 +72,9 @@ async function laterChange(client: Keys, path: string, index: number): Promise<s
 }
 
 /** A user with the right to a single key may list nothing. */
-async function listed(client: Keys, path: string): Promise<Pick<Stored, 'top' | 'shapeIndexes'>> {
+async function listed(client: Keys, path: string): Promise<Pick<StoredDocument, 'top' | 'shapeIndexes'>> {
   try {
-    return await readStored(client, path, { mayHaveShape: () => false })
+    return await readStoredDocument(client, path, { mayHaveShape: () => false })
   } catch (error) {
     if (isForbidden(error)) return { top: undefined, shapeIndexes: new Map() }
     throw error

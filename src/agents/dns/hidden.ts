@@ -6,7 +6,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { isForbidden } from '../../client/errors.ts'
-import { isNothingThere, type Keys } from '../../client/keys/keys.ts'
+import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
 import { emptyFolder, type Folder } from '../../client/watch/view-folders.ts'
 import type { StateCache } from '../state-cache.ts'
@@ -105,7 +105,7 @@ export class HiddenDirectories implements Directories {
       const { node } = await client.get(path, { signal: soon, quorum, recursive: !isShallow })
       return { entry: entryOf(isShallow ? { ...node, nodes: [] } : node) }
     } catch (error) {
-      return isNothingThere(error) || isForbidden(error) ? { entry: undefined } : undefined
+      return isNotFoundError(error) || isForbidden(error) ? { entry: undefined } : undefined
     }
   }
 }

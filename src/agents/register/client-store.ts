@@ -10,7 +10,7 @@ import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import { ApiError } from '../../client/errors.ts'
 import { type Txn, TxnError, type TxnSet } from '../../client/keys/changes.ts'
 import type { CallOptions } from '../../client/keys/key-options.ts'
-import { isNothingThere, type Keys } from '../../client/keys/keys.ts'
+import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { KeyStore, StoredKey } from './ports.ts'
 
 /** What is asked of a client. */
@@ -44,7 +44,7 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
       const key = { value: node.value ?? '', directory: node.dir === true, permanent: node.ttl === undefined }
       return node.ttl === undefined ? key : { ...key, renewal: { index: node.modifiedIndex ?? 0, ttl: node.ttl } }
     } catch (error) {
-      if (isNothingThere(error)) return undefined
+      if (isNotFoundError(error)) return undefined
       throw error
     }
   }
@@ -81,7 +81,7 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
         const permanent = prevNode !== undefined && prevNode.ttl === undefined
         return { value, directory, permanent, isEmptied: !directory && value === '' && (prevNode?.value ?? '') !== '' }
       } catch (error) {
-        if (isNothingThere(error)) return undefined
+        if (isNotFoundError(error)) return undefined
         throw error
       }
     },
@@ -90,7 +90,7 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
         await client.cad(path, { ...call(signal), prevValue: value })
         return 'removed'
       } catch (error) {
-        if (isNothingThere(error)) return 'gone'
+        if (isNotFoundError(error)) return 'gone'
         if (isApiError(error, ErrorCode.compareFailed) || isApiError(error, ErrorCode.notFile)) return 'other'
         throw error
       }
@@ -99,14 +99,14 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
       try {
         await client.delete(path, call(signal))
       } catch (error) {
-        if (!isNothingThere(error)) throw error
+        if (!isNotFoundError(error)) throw error
       }
     },
     async removeDirectory(path, signal) {
       try {
         await client.delete(path, { ...call(signal), recursive: true })
       } catch (error) {
-        if (!isNothingThere(error)) throw error
+        if (!isNotFoundError(error)) throw error
       }
     },
     async claim(path, value, ttl, signal) {
@@ -128,7 +128,7 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
           }
         }
       } catch (error) {
-        if (!isNothingThere(error)) throw error
+        if (!isNotFoundError(error)) throw error
       }
       return found
     },

@@ -6,7 +6,7 @@ import { keysOf } from '../../catalog/layouts/keys.ts'
 import { readService } from '../../catalog/reading.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
-import { isNothingThere, type Keys } from '../../client/keys/keys.ts'
+import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import { describeInstance, type Service } from './service.ts'
 
 /** Nothing is written unless all of them can be. Running it again changes them in place. @throws RegisterError; ClientError. */
@@ -34,7 +34,7 @@ export async function deregister(
   requireNoAgent(instance)
   for (const { path } of keysFor({ ...instance, status: 'passing' }, settings).toReversed()) {
     await client.delete(path).catch((error: unknown) => {
-      if (!isNothingThere(error)) throw error
+      if (!isNotFoundError(error)) throw error
     })
   }
 }

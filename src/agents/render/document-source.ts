@@ -5,7 +5,7 @@
  */
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../../client/errors.ts'
-import { readStored } from '../../client/keys/document.ts'
+import { readStoredDocument } from '../../client/keys/document.ts'
 import type { FollowTogetherOptions, View } from '../../client/watch/follow.ts'
 import { NoStreams } from '../../client/watch/stream.ts'
 import {
@@ -40,7 +40,7 @@ export class DocumentSource implements FeedSource {
 
   get: FeedSource['get'] = async (path, options) => {
     const reader = { get: (key: string) => this.#client.get(key, options) }
-    const { top, index, keys, shapes } = await readStored(reader, path, { mayHaveShape: () => false })
+    const { top, index, keys, shapes } = await readStoredDocument(reader, path, { mayHaveShape: () => false })
     if (top === undefined) throw new ApiError(404, ErrorCode.keyNotFound, 'Key not found', path, index)
     const hidden = [...keys].flatMap(([key, { value }]) =>
       key.includes('/_', path.length - 1) ? [[key, value] as const] : [],

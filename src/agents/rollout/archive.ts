@@ -1,5 +1,5 @@
 /** Reads the lanes of a group, and the versions that they name. */
-import { isNothingThere, type Keys } from '../../client/keys/keys.ts'
+import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
 import { refusalIn, versionsOf } from '../../rollout/decide.ts'
 import { keysOf, type Lane, lanesIn, ROLLOUTS, type Version } from '../../rollout/records.ts'
@@ -86,7 +86,7 @@ async function list(client: Keys, directory: string, signal: AbortSignal | undef
   try {
     return (await client.get(directory, { recursive: true, sorted: true, quorum: true, signal })).node
   } catch (error) {
-    if (isNothingThere(error)) return {}
+    if (isNotFoundError(error)) return {}
     throw error
   }
 }

@@ -12,7 +12,7 @@
  */
 import { ApiError } from '../../client/errors.ts'
 import type { EventJson } from '../../client/keys/node.ts'
-import type { Polled, PollOptions } from '../../client/watch/poll.ts'
+import type { PollOptions, PollResult } from '../../client/watch/poll.ts'
 import { pause } from '../../platform/backoff.ts'
 import type { EventQueue } from './event-queue.ts'
 import type { Retry } from './retry.ts'
@@ -26,7 +26,7 @@ const CLOSED_PAUSE_MS = 100
 
 /** What the feed needs of a client. */
 export interface FeedSource {
-  poll(path: string, options: PollOptions): Promise<Polled>
+  poll(path: string, options: PollOptions): Promise<PollResult>
 }
 
 export interface FeedOptions {
@@ -86,7 +86,7 @@ export class Feed {
     const width = Math.min(Math.max(this.#head - from + 1, 1), AHEAD_MAX)
     const over = new AbortController()
     const both = AbortSignal.any([signal, over.signal])
-    const poll = (waitIndex: number): Promise<Polled> =>
+    const poll = (waitIndex: number): Promise<PollResult> =>
       retry.ask(() => source.poll(path, { recursive: true, waitIndex, pollMs, signal: both }))
     const polls = Array.from({ length: width }, (_, at) => poll(from + at))
     for (const each of polls) each.catch(() => undefined)
@@ -102,7 +102,7 @@ export class Feed {
   }
 
   /** False: the rest of the round is of no use. */
-  async #take(waited: number, polled: Polled, signal: AbortSignal): Promise<boolean> {
+  async #take(waited: number, polled: PollResult, signal: AbortSignal): Promise<boolean> {
     const { queue, onEvent } = this.#options
     const { event } = polled
     if (event === undefined) {

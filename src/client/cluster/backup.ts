@@ -1,30 +1,28 @@
 /**
- * Everything that a muster holds, as a file.
- *
- * Owns: asking for it, and telling an answer that was cut. Leaves to others: the file's form, which nobody needs to know who keeps it.
+ * Downloads a backup of a muster cluster as an opaque byte stream, and detects truncation.
  */
 
 import type { CallOptions } from '../keys/key-options.ts'
-import { cutOr } from '../keys/listing-stream.ts'
+import { toBodyError } from '../keys/listing-stream.ts'
 import type { Http } from '../transport/http.ts'
 
 export interface BackupOptions extends CallOptions {
-  /** Take what the server has, though no leader confirms that it is the latest: for a cluster that has lost its majority. */
+  /** Use the server's local data without confirmation by a leader, for a cluster that has lost its majority. */
   readonly isLocal?: boolean
 }
 
-/** A file on its way. */
+/** A backup that is being downloaded. */
 export interface OpenBackup {
   /** Store index of everything in it. */
   readonly index: number
   readonly clusterId: string
-  /** Which server gives it. */
+  /** The server that sends it. */
   readonly endpoint: string
-  /** To be read once. @throws ClientError when it is cut. */
+  /** Can be iterated once. @throws ClientError if the download is cut off. */
   readonly bytes: AsyncIterable<Buffer>
 }
 
-/** For the first byte, and between two. Milliseconds. */
+/** The timeout for the first byte, and between chunks. */
 const IDLE_MS_MAX = 60_000
 
 /** See `ClusterClient.openBackup`. */
@@ -32,13 +30,13 @@ export async function openBackup(http: Http, { isLocal = false, ...call }: Backu
   const timeoutMs = call.timeoutMs ?? IDLE_MS_MAX
   const target = `/muster/v1/snapshot${isLocal ? '?quorum=false' : ''}`
   const { index, clusterId, endpoint, body } = await http.open({ ...call, method: 'GET', target, timeoutMs })
-  // Whoever reads hears of it; before that nobody does, and an error without a listener would end the program.
+  // The reader gets errors by iterating. Until it starts, an error event without a listener would crash the process.
   body.on('error', () => undefined)
   async function* bytes(): AsyncGenerator<Buffer, void, void> {
     try {
       yield* body as AsyncIterable<Buffer>
     } catch (error) {
-      throw cutOr(error, endpoint, http, call.signal)
+      throw toBodyError(error, endpoint, http, call.signal)
     }
   }
   return { index, clusterId, endpoint, bytes: bytes() }

@@ -1,49 +1,47 @@
 /**
- * What one server says of itself.
- *
- * Owns: reading muster's status, and making the same out of what etcd tells. Leaves to others: asking every member (callers).
+ * Fetches the status of one server, from muster's status endpoint or from several of etcd's.
  */
 
 import { ErrorCode } from '../../api.ts'
 import type { ApiError } from '../errors.ts'
 import type { CallOptions } from '../keys/key-options.ts'
-import { parseJson } from '../transport/answer-json.ts'
-import type { Answer } from '../transport/carrier.ts'
 import { errorOf } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
+import { parseJson } from '../transport/json-body.ts'
+import type { Response } from '../transport/transport.ts'
 
-/** A member by its own account. */
+/** The status that a member reports about itself. */
 export interface Status {
   readonly server: 'muster' | 'etcd'
-  /** Of the program: muster's own, or etcd's. */
+  /** The version of muster or etcd. */
   readonly version: string
   readonly member: { readonly id: string; readonly name: string }
-  /** Empty when the server does not tell. */
+  /** Empty if the server does not report it. */
   readonly clusterId: string
-  /** Tells apart clusters that were founded with the same id. Missing when the server does not tell. */
+  /** The cluster incarnation, which distinguishes clusters that were created with the same id. Missing if the server does not report it. */
   readonly founding?: string
   readonly role: 'leader' | 'follower' | 'candidate' | 'preCandidate'
-  /** Its id; undefined: none is known. */
+  /** The leader's id. Undefined if the server knows of no leader. */
   readonly leader: string | undefined
   /** Ids of members that do not vote yet. Empty on etcd, where all vote. */
   readonly learners: readonly string[]
-  /** 0 when the server does not tell; likewise the indexes. */
+  /** This and the two indexes are 0 if the server does not report them. */
   readonly term: number
   readonly raftIndex: number
   readonly storeIndex: number
-  /** Bytes of the data directory; undefined: not told. */
+  /** The size of the data directory, if the server reports it. */
   readonly dataBytes: number | undefined
-  /** What is wrong with its data, a sentence each. Empty when the server does not tell. */
+  /** A sentence for each active alarm. Empty if the server reports none. */
   readonly alarms: readonly string[]
-  /** Which server this is. */
+  /** The server that responded. */
   readonly endpoint: string
 }
 
-/** @throws ApiError of a server that is neither; ClientError. */
-export async function statusOf(http: Http, options: CallOptions): Promise<Status> {
-  const answer = await http.ask({ ...options, method: 'GET', target: '/muster/v1/status' })
-  if (answer.status === 404) return etcdStatus(http, { ...options, endpoint: answer.endpoint })
-  return parseStatus(parsed(answer), answer.endpoint)
+/** @throws ApiError if the server is neither muster nor etcd; ClientError. */
+export async function fetchStatus(http: Http, options: CallOptions): Promise<Status> {
+  const response = await http.request({ ...options, method: 'GET', target: '/muster/v1/status' })
+  if (response.status === 404) return etcdStatus(http, { ...options, endpoint: response.endpoint })
+  return parseStatus(jsonBodyOf(response), response.endpoint)
 }
 
 /** Reads the fields of `/muster/v1/status`. */
@@ -74,13 +72,13 @@ export function isStarting(error: ApiError): boolean {
 }
 
 async function etcdStatus(http: Http, options: CallOptions): Promise<Status> {
-  const ask = (target: string): Promise<Answer> => http.ask({ ...options, method: 'GET', target })
+  const get = (target: string): Promise<Response> => http.request({ ...options, method: 'GET', target })
   const [version, self, keys] = await Promise.all([
-    ask('/version'),
-    ask('/v2/stats/self'),
-    ask('/v2/keys/_muster_position'),
+    get('/version'),
+    get('/v2/stats/self'),
+    get('/v2/keys/_muster_position'),
   ])
-  const stats = parsed(self)
+  const stats = jsonBodyOf(self)
   const leader = (stats['leaderInfo'] as { readonly leader?: unknown } | undefined)?.leader
   return {
     server: 'etcd',
@@ -90,7 +88,7 @@ async function etcdStatus(http: Http, options: CallOptions): Promise<Status> {
     role: roleOf(stats['state']),
     leader: typeof leader === 'string' && leader !== '' ? leader : undefined,
     learners: [],
-    // Errors carry no term, and this key is never there.
+    // This is 0 in practice: the key never exists, and error responses carry no term.
     term: keys.raftTerm,
     raftIndex: keys.raftIndex,
     storeIndex: keys.index,
@@ -100,17 +98,17 @@ async function etcdStatus(http: Http, options: CallOptions): Promise<Status> {
   }
 }
 
-function alarmsOf(told: unknown): readonly string[] {
-  if (!Array.isArray(told)) return []
-  return told.map((alarm: { readonly text?: unknown } | null) => String(alarm?.text ?? ''))
+function alarmsOf(alarms: unknown): readonly string[] {
+  if (!Array.isArray(alarms)) return []
+  return alarms.map((alarm: { readonly text?: unknown } | null) => String(alarm?.text ?? ''))
 }
 
-function parsed(answer: Answer): Readonly<Record<string, unknown>> {
-  if (answer.status !== 200) throw errorOf(answer)
-  return parseJson(answer)
+function jsonBodyOf(response: Response): Readonly<Record<string, unknown>> {
+  if (response.status !== 200) throw errorOf(response)
+  return parseJson(response)
 }
 
-/** JSON since 2.1, before that a sentence. */
+/** Parses `/version`, which is JSON since etcd 2.1 and plain text before that. */
 function versionOf(text: string): string {
   return /"etcdserver":"([^"]+)"/.exec(text)?.[1] ?? text.replace(/^etcd /, '').trim()
 }

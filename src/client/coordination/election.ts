@@ -1,8 +1,7 @@
 /**
- * Elections: of many candidates one leads, the others are told when it is their turn.
+ * Leader election on top of the queue in `queue.ts`: campaigning, running work while leading, and observing the leader.
  *
- * Owns: campaigning again and again, doing work while leading, watching who leads. Leaves to others: the queue (queue), when a
- * leader is no longer one (session). What is said of locks and pauses of a process (lock) holds here too.
+ * The warning about paused processes in `lock.ts` applies here too.
  */
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import { ClientError } from '../errors.ts'
@@ -10,39 +9,42 @@ import { closedError } from '../transport/failures.ts'
 import type { Position } from '../watch/history.ts'
 import { CoordinationError } from './errors.ts'
 import { Keeper } from './keeper.ts'
-import { type Place, type Placed, type QueueClient, queueDirectory, readQueue, takePlace } from './queue.ts'
+import { type QueueClient, type QueueEntry, type QueueTicket, queueDirectory, readQueue, takeTicket } from './queue.ts'
 import type { Session, SessionOptions } from './session.ts'
 
 const DELAY_MS_MIN = 100
 const DELAY_MS_MAX = 5_000
-const ENDS: ReadonlySet<string> = new Set(['delete', 'expire', 'compareAndDelete'])
+const REMOVAL_ACTIONS: ReadonlySet<string> = new Set(['delete', 'expire', 'compareAndDelete'])
 
 export interface CampaignOptions extends Pick<SessionOptions, 'ttl'> {
-  /** The session of the candidate; the campaign ends with it. Missing: its place is its sign of life, and it takes another when that is lost. */
+  /**
+   * The candidate's session. The campaign ends with it. Without one, the candidate's queue key is kept alive by itself, and replaced if it
+   * is lost.
+   */
   readonly session?: Session
-  /** Ends the campaign: a leader resigns. */
+  /** Ends the campaign. A leader resigns. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** A time of leading. */
+/** One period of leadership. */
 export interface Term {
-  /** Larger than that of every leader before, in this cluster: the fencing token. */
+  /** The fencing token. It is larger than that of every earlier leader in this cluster. */
   readonly fence: number
-  /** Aborts when the leadership is lost, before another can have it, or given up. Work has to stop then. */
+  /** Aborts on resignation, or when the leadership is lost, before another candidate can get it. The work must then stop. */
   readonly signal: AbortSignal
-  /** For how long from now it surely lasts, without any further heartbeat. Milliseconds; 0: it is over. Right also after a pause. */
+  /** How long the term certainly lasts without another heartbeat. 0 if it has ended. It is accurate even after a process pause. */
   readonly remainingMs: number
 }
 
-/** Where a candidate stands. */
+/** The current state of a candidate. */
 export type Standing = { readonly state: 'follower' } | ({ readonly state: 'leader' } & Term)
 
-/** Who leads, as everybody sees it. */
+/** The current leader, as observers see it. */
 export interface Leader {
-  /** What the candidate campaigned with. */
+  /** The value that the leader passed to `campaign`. */
   readonly value: string
   readonly fence: number
-  /** Its key in the store, hidden. */
+  /** The leader's hidden key in the store. */
   readonly key: string
 }
 
@@ -50,12 +52,15 @@ const FOLLOWER: Standing = { state: 'follower' }
 
 /** One election. */
 export class Election {
-  /** As it was asked for. */
+  /** The path that names the election. */
   readonly path: string
   readonly #client: QueueClient
   readonly #directory: string
 
-  /** @param path Names the election, as `/jobs/scheduler`; the key of that name is not touched. @throws RangeError when it is none. */
+  /**
+   * @param path Names the election, such as `/jobs/scheduler`. The key at that path is not touched.
+   * @throws RangeError for an invalid path.
+   */
   constructor(client: QueueClient, path: string) {
     this.#client = client
     this.path = path
@@ -63,24 +68,22 @@ export class Election {
   }
 
   /**
-   * Stands for election until the signal aborts, and yields where this candidate stands whenever that changes. A term lasts until
-   * its signal aborts; ask for the next standing when your work of that term has stopped. Leaving the loop resigns. Outages are
-   * waited out.
+   * Campaigns until the signal aborts, and yields the candidate's state whenever it changes. A term lasts until its signal aborts. Continue
+   * the loop only after the work of that term has stopped. Leaving the loop resigns. Outages are retried.
    *
-   * @param value Tells others who leads.
-   * @throws CoordinationError when a given session is over or full; ClientError that waiting does not cure; RangeError on a TTL that is
-   * none.
+   * @param value Identifies this candidate to observers.
+   * @throws CoordinationError if the given session has ended or is full; ClientError if it is not retriable; RangeError for an invalid TTL.
    */
   async *campaign(value: string, options: CampaignOptions = {}): AsyncGenerator<Standing, void, void> {
     const { signal } = options
-    let told: Standing['state'] | undefined
+    let lastYielded: Standing['state'] | undefined
     let failures = 0
     while (signal?.aborted !== true) {
       try {
-        for await (const standing of this.#once(value, options)) {
+        for await (const standing of this.#campaignOnce(value, options)) {
           failures = 0
-          if (standing.state === 'leader' || told !== 'follower') yield standing
-          told = standing.state
+          if (standing.state === 'leader' || lastYielded !== 'follower') yield standing
+          lastYielded = standing.state
         }
       } catch (error) {
         if (isAborted(signal)) return
@@ -95,11 +98,11 @@ export class Election {
   }
 
   /**
-   * Does work while this candidate leads. When the leadership is lost the work's signal aborts, it is waited for, and the campaign
-   * goes on: then the work begins again. When it ends by itself the leadership is given up.
+   * Runs `work` while this candidate is the leader. If the leadership is lost, the work's signal aborts, the work is awaited, and it is
+   * called again in the next term. If the work finishes within its term, the candidate resigns.
    *
-   * @returns What the work returned in the term in which it ended by itself.
-   * @throws What the work threw in such a term; the signal's reason; as `campaign`.
+   * @returns The result of the work that finished within its term.
+   * @throws The error of that work; the signal's reason; otherwise as `campaign`.
    */
   async lead<T>(value: string, work: (term: Term) => Promise<T> | T, options: CampaignOptions = {}): Promise<T> {
     for await (const standing of this.campaign(value, options)) {
@@ -114,22 +117,22 @@ export class Election {
     throw options.signal?.reason
   }
 
-  /** Who leads now, read linearizably; undefined: nobody. @throws ClientError; the signal's reason. */
+  /** The current leader by a linearizable read, or undefined if there is none. @throws ClientError; the signal's reason. */
   async leader(signal?: AbortSignal): Promise<Leader | undefined> {
-    const { places } = await readQueue(this.#client, this.#directory, signal)
-    return leaderIn(places)
+    const { entries } = await readQueue(this.#client, this.#directory, signal)
+    return leaderIn(entries)
   }
 
-  /** Who leads, now and whenever it changes; undefined: nobody. Ends when the signal aborts. @throws ClientError that waiting does not cure. */
+  /** Yields the leader, or undefined, now and at each change, until the signal aborts. @throws ClientError if it is not retriable. */
   async *observe({ signal }: Pick<CampaignOptions, 'signal'> = {}): AsyncGenerator<Leader | undefined, void, void> {
-    let told: number | undefined
+    let lastYielded: number | undefined
     for (let failures = 0; !isAborted(signal); ) {
       try {
-        const { at, places } = await readQueue(this.#client, this.#directory, signal)
+        const { at, entries } = await readQueue(this.#client, this.#directory, signal)
         failures = 0
-        const leader = leaderIn(places)
-        if ((leader?.fence ?? 0) !== told) yield leader
-        told = leader?.fence ?? 0
+        const leader = leaderIn(entries)
+        if ((leader?.fence ?? 0) !== lastYielded) yield leader
+        lastYielded = leader?.fence ?? 0
         await this.#untilChanged(leader, at, signal)
       } catch (error) {
         if (isAborted(signal)) return
@@ -140,47 +143,47 @@ export class Election {
     }
   }
 
-  /** One place in the queue, from taking it to losing it. */
-  async *#once(value: string, { session, ttl, signal }: CampaignOptions): AsyncGenerator<Standing, void, void> {
-    const own = session ?? new Keeper(this.#client, { name: value, ...(ttl === undefined ? {} : { ttl }) })
-    let place: Place | undefined
+  /** One round of a campaign, from taking a ticket in the queue to losing it. */
+  async *#campaignOnce(value: string, { session, ttl, signal }: CampaignOptions): AsyncGenerator<Standing, void, void> {
+    const keeper = session ?? new Keeper(this.#client, { name: value, ...(ttl === undefined ? {} : { ttl }) })
+    let ticket: QueueTicket | undefined
     try {
-      place = await takePlace(this.#client, this.#directory, own, value, signal)
+      ticket = await takeTicket(this.#client, this.#directory, keeper, value, signal)
       yield FOLLOWER
-      await place.untilFirst(signal)
-      const over = signal === undefined ? place.signal : AbortSignal.any([place.signal, signal])
-      yield leading(place, over)
-      await untilAborted(over)
+      await ticket.untilFirst(signal)
+      const termSignal = signal === undefined ? ticket.signal : AbortSignal.any([ticket.signal, signal])
+      yield leaderStanding(ticket, termSignal)
+      await untilAborted(termSignal)
     } finally {
-      await place?.leave()
-      if (session === undefined) await own.close()
+      await ticket?.leave()
+      if (session === undefined) await keeper.close()
     }
     if (!isAborted(signal)) yield FOLLOWER
   }
 
-  /** Waits until another may lead than `leader`. */
+  /** Waits until the leader may have changed. */
   async #untilChanged(leader: Leader | undefined, after: Position, signal: AbortSignal | undefined): Promise<void> {
-    for await (const seen of this.#client.watch(this.#directory, { recursive: true, after, signal })) {
-      if (seen.kind === 'resync' || leader === undefined) return
-      const { action, node } = seen.event
-      if (ENDS.has(action) && (leader.key === node.key || leader.key.startsWith(`${node.key}/`))) return
+    for await (const update of this.#client.watch(this.#directory, { recursive: true, after, signal })) {
+      if (update.kind === 'resync' || leader === undefined) return
+      const { action, node } = update.event
+      if (REMOVAL_ACTIONS.has(action) && (leader.key === node.key || leader.key.startsWith(`${node.key}/`))) return
     }
   }
 }
 
-function leading(place: Place, signal: AbortSignal): Standing {
+function leaderStanding(ticket: QueueTicket, signal: AbortSignal): Standing {
   return {
     state: 'leader',
-    fence: place.number,
+    fence: ticket.number,
     signal,
     get remainingMs() {
-      return signal.aborted ? 0 : place.remainingMs
+      return signal.aborted ? 0 : ticket.remainingMs
     },
   }
 }
 
-function leaderIn(places: readonly Placed[]): Leader | undefined {
-  const [first] = places
+function leaderIn(entries: readonly QueueEntry[]): Leader | undefined {
+  const [first] = entries
   return first === undefined ? undefined : { value: first.value, fence: first.number, key: first.path }
 }
 

@@ -1,7 +1,7 @@
 /**
- * What ends a session, a lock or a leadership, as errors with a stable `code`.
+ * The errors that end a session, a lock or a leadership. Each has a stable `code`.
  *
- * They are the `reason` of signals, and what waiting calls reject with.
+ * They are used as the abort reason of signals, and pending calls reject with them.
  */
 import { CodedError } from '../../platform/coded-error.ts'
 
@@ -12,8 +12,10 @@ export type CoordinationErrorCode =
   | 'MUSTER_LOCK_LOST'
   | 'MUSTER_LOCK_RELEASED'
 
-/** What each says, as `ClientError` does. A session that is over does not come back; what hung on it can be had again by another. */
-const FATES: Readonly<Record<CoordinationErrorCode, { readonly definite: boolean; readonly retriable: boolean }>> = {
+/** `definite` and `retriable` for each code. An ended session never recovers, but a lost lock can be acquired again. */
+const TRAITS_BY_CODE: Readonly<
+  Record<CoordinationErrorCode, { readonly definite: boolean; readonly retriable: boolean }>
+> = {
   MUSTER_SESSION_LOST: { definite: false, retriable: false },
   MUSTER_SESSION_CLOSED: { definite: true, retriable: false },
   MUSTER_SESSION_FULL: { definite: true, retriable: true },
@@ -21,17 +23,17 @@ const FATES: Readonly<Record<CoordinationErrorCode, { readonly definite: boolean
   MUSTER_LOCK_RELEASED: { definite: true, retriable: true },
 }
 
-/** Whoever gets one holds nothing any more, as far as this process can tell. */
+/** After this error, the caller must assume that it no longer holds the session, lock or leadership. */
 export class CoordinationError extends CodedError<CoordinationErrorCode> {
   override readonly name = 'CoordinationError'
-  /** False: the store may still keep for us what was held, until its TTL ends. True: a server said that it is gone, or we gave it up. */
+  /** True if a server confirmed that the key is gone, or we released it. False if the store may keep it until its TTL ends. */
   readonly definite: boolean
   /** Whether the same call, with the same session where one was given, may succeed later. */
   readonly retriable: boolean
 
   constructor(code: CoordinationErrorCode, message: string, cause?: unknown) {
     super(code, message, cause)
-    this.definite = FATES[code].definite
-    this.retriable = FATES[code].retriable
+    this.definite = TRAITS_BY_CODE[code].definite
+    this.retriable = TRAITS_BY_CODE[code].retriable
   }
 }

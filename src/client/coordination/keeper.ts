@@ -1,49 +1,46 @@
 /**
- * Keys that live and end together, because one process holds something by all of them.
+ * `Keeper` keeps a group of keys with a TTL alive, and ends them together, like a client-side lease.
  *
- * Owns: keeping them, losing one or all, ending in the right order. Leaves to others: heartbeats (kept-key), what the keys mean
- * (session, queue).
- *
- * A lock that is given no session has one of these, and no key but its place: that it is kept alive is sign of life enough, and whoever
- * may use the lock needs no right elsewhere.
+ * `Session` extends it with a key of its own. A lock without a session uses a plain `Keeper` for its queue key alone, so it needs no
+ * permission outside the lock's directory.
  */
 import { hostname } from 'node:os'
 import process from 'node:process'
 import type { Keys } from '../keys/keys.ts'
 import { CoordinationError } from './errors.ts'
-import { KeptKey, type Loss } from './kept-key.ts'
-import { removeOwn, removePlace } from './removal.ts'
+import { KeptKey, type KeyLossReason } from './kept-key.ts'
+import { removeOwnKey, removeTicket } from './removal.ts'
 
 const TTL_S_DEFAULT = 10
 const TTL_S_MAX = 24 * 60 * 60
-/** Keys that one session keeps alive: each costs three requests in a TTL. */
+/** The most keys that one session keeps alive. Each costs three requests per TTL. */
 const KEYS_MAX = 1_000
 
 export interface KeeperOptions {
-  /** Whole seconds from 1 to 86,400; 10 by default. So long after its process died a session's locks are free. */
+  /** Whole seconds from 1 to 86,400. A session's locks become free this long after its process dies. Default: 10. */
   readonly ttl?: number
-  /** What its keys hold, for people; host and process id by default. */
+  /** A human-readable name of the holder, stored in its keys. Default: the host name and process id. */
   readonly name?: string
 }
 
-/** What is asked of a client here. */
+/** The client methods that a keeper needs. */
 export type KeeperClient = Pick<Keys, 'closed' | 'delete' | 'refresh'>
 
-/** Keeps keys until they are lost or it is closed. */
+/** Keeps keys alive until they are lost or the keeper is closed. */
 export class Keeper {
   /** Seconds. */
   readonly ttl: number
-  /** What its keys hold, for people. */
+  /** A human-readable name of the holder, stored in its keys. */
   readonly name: string
   readonly #client: KeeperClient
-  readonly #over = new AbortController()
+  readonly #shutdown = new AbortController()
   readonly #kept = new Set<KeptKey>()
-  readonly #onClosed = (): void => {
+  readonly #onClientClosed = (): void => {
     this.end(new CoordinationError('MUSTER_SESSION_LOST', 'the session is lost: its client was closed'))
   }
   #closing: Promise<void> | undefined
 
-  /** @throws RangeError on a TTL that is none. */
+  /** @throws RangeError for an invalid TTL. */
   constructor(client: KeeperClient, { ttl = TTL_S_DEFAULT, name = `${hostname()}:${process.pid}` }: KeeperOptions) {
     if (!Number.isInteger(ttl) || ttl < 1 || ttl > TTL_S_MAX) {
       throw new RangeError(`the TTL of a session is ${ttl}: expected whole seconds from 1 to ${TTL_S_MAX}`)
@@ -51,25 +48,25 @@ export class Keeper {
     this.#client = client
     this.ttl = ttl
     this.name = name
-    // Nothing can be kept any more, and timers that try would hold the process for a whole TTL.
-    if (client.closed.aborted) this.#onClosed()
-    else client.closed.addEventListener('abort', this.#onClosed, { once: true })
+    // End when the client closes. Otherwise the retry timers would keep the process alive for a whole TTL.
+    if (client.closed.aborted) this.#onClientClosed()
+    else client.closed.addEventListener('abort', this.#onClientClosed, { once: true })
   }
 
   /**
-   * Aborts when the session is lost, before any server may give away what it holds, or its client is closed; and when it is closed
-   * itself, before anything is removed.
+   * Aborts when the session is lost, before a server can expire its keys. It also aborts when the client is closed, and on `close` before
+   * any key is removed.
    */
   get signal(): AbortSignal {
-    return this.#over.signal
+    return this.#shutdown.signal
   }
 
   /**
-   * Keeps one more key alive, which was made with the session's TTL. Lost for want of answers, the session is lost with it; removed by
-   * somebody, the key alone is. For what is built on sessions, as queues are.
+   * Starts keeping alive a key that was created with the session's TTL. If its heartbeats time out, the whole session is lost. If it is
+   * deleted, only this key is lost. For primitives built on sessions, such as queues.
    *
-   * @param sentAtMs `wakingNowMs()` before the request was sent that made the key.
-   * @throws CoordinationError when the session is over or keeps too many already.
+   * @param sentAtMs `bootClockNowMs()` from before the request that created the key.
+   * @throws CoordinationError if the session has ended or has too many keys.
    */
   keep(path: string, sentAtMs: number): KeptKey {
     if (this.signal.aborted) throw this.signal.reason
@@ -77,19 +74,19 @@ export class Keeper {
       throw new CoordinationError('MUSTER_SESSION_FULL', `a session keeps ${KEYS_MAX} keys at most`)
     }
     const key = new KeptKey(this.#client, path, this.ttl, sentAtMs, (lost, loss, error) => {
-      this.#lost(lost, loss, error)
+      this.#onKeyLost(lost, loss, error)
     })
     this.#kept.add(key)
     return key
   }
 
-  /** Ends the keeping of a key: its signal aborts. The key itself is left alone. */
+  /** Stops the heartbeats of a key and aborts its signal. The key is not deleted. */
   drop(key: KeptKey, reason: CoordinationError): void {
     this.#kept.delete(key)
     key.end(reason)
   }
 
-  /** The signal aborts, then the session's keys are removed, as far as the store can be reached within some three seconds. Never rejects. */
+  /** Aborts the signal, then tries for about three seconds to delete the session's keys. Never rejects. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
@@ -99,36 +96,36 @@ export class Keeper {
     return this.close()
   }
 
-  /** Keys besides those that were kept, removed at the end. */
+  /** Further keys that `close` deletes. */
   protected ownPaths(): readonly string[] {
     return []
   }
 
-  /** It is over: all signals abort. */
+  /** Ends the session and aborts all signals. */
   protected end(reason: CoordinationError): void {
-    this.#client.closed.removeEventListener('abort', this.#onClosed)
-    this.#over.abort(reason)
+    this.#client.closed.removeEventListener('abort', this.#onClientClosed)
+    this.#shutdown.abort(reason)
     for (const key of this.#kept) key.end(reason)
     this.#kept.clear()
   }
 
-  /** No server answered in time for one of the keys: nothing is sure any more. */
+  /** Ends the session as lost, because one of its keys could not be refreshed in time. */
   protected lose(error: CoordinationError): void {
     this.end(new CoordinationError('MUSTER_SESSION_LOST', `the session is lost: ${error.message}`, error))
   }
 
   async #close(): Promise<void> {
-    // What is lost is left to its TTL: whoever relied on it has the rest of that time to stop.
+    // The keys of a lost session are left to expire, so that the holder has the rest of their TTL to stop.
     if (this.signal.aborted) return
     const paths = [...this.#kept].map((key) => key.path)
     this.end(new CoordinationError('MUSTER_SESSION_CLOSED', 'the session was closed'))
     await Promise.all([
-      ...paths.map((path) => removePlace(this.#client, path)),
-      ...this.ownPaths().map((path) => removeOwn(this.#client, path)),
+      ...paths.map((path) => removeTicket(this.#client, path)),
+      ...this.ownPaths().map((path) => removeOwnKey(this.#client, path)),
     ])
   }
 
-  #lost(key: KeptKey, loss: Loss, error: CoordinationError): void {
+  #onKeyLost(key: KeptKey, loss: KeyLossReason, error: CoordinationError): void {
     if (loss === 'gone') this.drop(key, error)
     else this.lose(error)
   }

@@ -1,61 +1,57 @@
 /**
- * Locks: at any time one holder, by a queue of in-order keys.
+ * Distributed locks on top of the queue in `queue.ts`. The first ticket in the queue holds the lock.
  *
- * Owns: acquiring and giving back. Leaves to others: the queue (queue), when a holder is no longer one (session).
- *
- * A lock is advisory. A process that is paused, or whose timers are late, goes on for a moment after the lock is another's: what
- * it does under the lock should carry `fence`, and whoever it asks should refuse a smaller one than it has seen.
+ * A lock is advisory. A process that is paused, or whose timers are late, can keep running briefly after another has acquired the lock. So
+ * requests made under the lock should carry `fence`, and their receiver should reject a smaller token than it has seen.
  */
 import { closedError } from '../transport/failures.ts'
 import { CoordinationError } from './errors.ts'
 import { Keeper } from './keeper.ts'
-import { type Place, type QueueClient, queueDirectory, takePlace } from './queue.ts'
+import { type QueueClient, type QueueTicket, queueDirectory, takeTicket } from './queue.ts'
 import type { Session, SessionOptions } from './session.ts'
 
 export interface LockOptions extends SessionOptions {
-  /** The session that holds it. Missing: the lock's own place is its sign of life, with the TTL and name given here. */
+  /** The session that holds the lock. Without one, the lock's own key is kept alive, with the `ttl` and `name` given here. */
   readonly session?: Session
-  /** Ends the waiting alone: the place in the queue is given back. `AbortSignal.timeout(ms)` for a limit of time. */
+  /** Aborts only the wait, and leaves the queue. Use `AbortSignal.timeout(ms)` for a time limit. */
   readonly signal?: AbortSignal | undefined
-  /** Called when somebody else is found to hold it, with the name of that one's session. */
+  /** Called with the holder's name if the lock is already held. */
   readonly onWait?: (holder: string) => void
 }
 
-/** A lock that is held until it is lost or given back. */
+/** A lock that is held until it is lost or released. */
 export class Lock {
-  /** As it was asked for. */
+  /** The path that names the lock. */
   readonly path: string
-  /**
-   * Larger than that of every holder before, in this cluster: the fencing token. Send it along with whatever is done under the lock.
-   */
+  /** The fencing token. It is larger than that of every earlier holder in this cluster. Send it with every request made under the lock. */
   readonly fence: number
-  readonly #place: Place
+  readonly #ticket: QueueTicket
 
   /** Get one with `acquireLock`. */
-  constructor(path: string, place: Place) {
+  constructor(path: string, ticket: QueueTicket) {
     this.path = path
-    this.fence = place.number
-    this.#place = place
+    this.fence = ticket.number
+    this.#ticket = ticket
   }
 
-  /** Its key in the store, hidden. */
+  /** The holder's hidden key in the store. */
   get key(): string {
-    return this.#place.path
+    return this.#ticket.path
   }
 
-  /** Aborts when the lock is lost, before another can have it, or given back. Its reason is a CoordinationError. */
+  /** Aborts on release, or when the lock is lost, before another client can acquire it. Its reason is a CoordinationError. */
   get signal(): AbortSignal {
-    return this.#place.signal
+    return this.#ticket.signal
   }
 
-  /** For how long from now it is surely held, without any further heartbeat. Milliseconds; 0: it is not. */
+  /** How long the lock is certainly held without another heartbeat. 0 if it is not held. */
   get remainingMs(): number {
-    return this.#place.remainingMs
+    return this.#ticket.remainingMs
   }
 
-  /** Gives it back: the signal aborts, then the next in the queue may go. Never rejects; what cannot be removed goes with its TTL. */
+  /** Aborts the signal, then releases the lock to the next waiter. Never rejects. If the key cannot be deleted, it expires by its TTL. */
   unlock(): Promise<void> {
-    return this.#place.leave()
+    return this.#ticket.leave()
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -64,48 +60,51 @@ export class Lock {
 }
 
 /**
- * Waits until the lock is ours.
+ * Waits until the lock is acquired.
  *
- * @param path Names the lock, as `/jobs/nightly`; the key of that name is not touched.
- * @throws CoordinationError `MUSTER_SESSION_LOST` or `MUSTER_LOCK_LOST` when a given session ended while it waited; RangeError on a
- * path or a TTL that is none; ClientError; the signal's reason.
+ * @param path Names the lock, such as `/jobs/nightly`. The key at that path is not touched.
+ * @throws CoordinationError `MUSTER_SESSION_LOST` or `MUSTER_LOCK_LOST` if the given session ends during the wait; RangeError for an
+ * invalid path or TTL; ClientError; the signal's reason.
  */
 export async function acquireLock(client: QueueClient, path: string, options: LockOptions = {}): Promise<Lock> {
   const directory = queueDirectory('lock', path)
   const { session, signal, ttl, name } = options
   if (session !== undefined) {
-    return new Lock(path, await acquirePlace(client, directory, session, options))
+    return new Lock(path, await waitInQueue(client, directory, session, options))
   }
   for (;;) {
     signal?.throwIfAborted()
-    const own = new Keeper(client, { ...(ttl === undefined ? {} : { ttl }), ...(name === undefined ? {} : { name }) })
+    const keeper = new Keeper(client, {
+      ...(ttl === undefined ? {} : { ttl }),
+      ...(name === undefined ? {} : { name }),
+    })
     try {
-      const place = await acquirePlace(client, directory, own, options)
-      // Lost or given back, nothing is left to live for.
-      place.signal.addEventListener('abort', () => void own.close(), { once: true })
-      return new Lock(path, place)
+      const ticket = await waitInQueue(client, directory, keeper, options)
+      // The keeper exists only for this ticket, so close it when the lock is lost or released.
+      ticket.signal.addEventListener('abort', () => void keeper.close(), { once: true })
+      return new Lock(path, ticket)
     } catch (error) {
-      await own.close()
+      await keeper.close()
       signal?.throwIfAborted()
       if (client.closed.aborted) throw closedError(false)
-      // Whoever only waits has lost nothing but its place: it goes to the end of the queue.
+      // A waiter that has lost its ticket takes a new one at the end of the queue.
       if (!(error instanceof CoordinationError)) throw error
     }
   }
 }
 
-async function acquirePlace(
+async function waitInQueue(
   client: QueueClient,
   directory: string,
   keeper: Keeper,
   { signal, onWait }: LockOptions,
-): Promise<Place> {
-  const place = await takePlace(client, directory, keeper, keeper.name, signal)
+): Promise<QueueTicket> {
+  const ticket = await takeTicket(client, directory, keeper, keeper.name, signal)
   try {
-    await place.untilFirst(signal, onWait)
-    return place
+    await ticket.untilFirst(signal, onWait)
+    return ticket
   } catch (error) {
-    await place.leave()
+    await ticket.leave()
     throw error
   }
 }

@@ -1,12 +1,10 @@
 /**
- * A queue of in-order keys in a hidden directory: whose place is the first holds what the queue is for.
+ * A FIFO queue of in-order keys in a hidden directory, on which locks and elections are built. Each key is a ticket, and the first ticket
+ * is the holder. A waiter watches only its predecessor, so one change wakes one waiter.
  *
- * Owns: taking a place, waiting for the one before it (and for no other, so that one change wakes one waiter), giving it back,
- * and the number that tells holders apart. Leaves to others: keeping places alive (keeper), what is held (lock, election).
- *
- * Places are named by the index at which they were made, so a place never comes before one that is there already: once a
- * linearizable read shows a place to be the first, it stays so until it is gone. Holders follow each other in the order of these
- * numbers, which is why the number is the fencing token.
+ * A key is named by the index at which it was created, so it never sorts before an existing one. Once a linearizable read shows that a
+ * ticket is first, it stays first until it is removed. Holders follow each other in the order of these numbers, so the number is the
+ * fencing token.
  */
 import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '../../api.ts'
@@ -14,46 +12,46 @@ import { backoffMs, pause } from '../../platform/backoff.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import type { Keys } from '../keys/keys.ts'
 import type { Position } from '../watch/history.ts'
+import { bootClockNowMs } from './boot-clock.ts'
 import { CoordinationError } from './errors.ts'
 import type { Keeper, KeeperClient } from './keeper.ts'
 import type { KeptKey } from './kept-key.ts'
-import { removeOwn, removePlace } from './removal.ts'
-import { wakingNowMs } from './waking-clock.ts'
+import { removeOwnKey, removeTicket } from './removal.ts'
 
-/** How often a place is asked for while nobody says whether it was made. */
-const TAKINGS_MAX = 5
+/** The most attempts to create a ticket while the outcome of each is unknown. */
+const CREATE_ATTEMPTS_MAX = 5
 const DELAY_MS_MIN = 50
 const DELAY_MS_MAX = 1_000
-/** For how long a place that may have been made is looked for when nobody wants it any more. Milliseconds. */
-const LOOK_MS_MAX = 3_000
-/** Events after which the place before ours is no longer there. */
-const ENDS: ReadonlySet<string> = new Set(['delete', 'expire', 'compareAndDelete'])
+/** The timeout for finding tickets that may have been created and are no longer needed. */
+const CLEANUP_READ_TIMEOUT_MS = 3_000
+/** The event actions that remove the predecessor's key. */
+const REMOVAL_ACTIONS: ReadonlySet<string> = new Set(['delete', 'expire', 'compareAndDelete'])
 
-/** What queues ask of a client. */
+/** The client methods that a queue needs. */
 export type QueueClient = KeeperClient & Pick<Keys, 'get' | 'create' | 'watch'>
 
-/** A place in a queue, anybody's. */
-export interface Placed {
-  /** Of its name: ordered as the queue is. */
+/** Any client's ticket, as read from the store. */
+export interface QueueEntry {
+  /** The number in the key's name, which orders the queue. */
   readonly number: number
   readonly path: string
-  /** Chosen at random by whoever took it, and what that one wrote there. Both empty where something else made the key. */
+  /** The random id and the value that the owner wrote. Both are empty if the key was not written by this library. */
   readonly id: string
   readonly value: string
 }
 
 /** A queue at one moment. */
-export interface QueueEntries {
-  /** That moment. */
+export interface QueueSnapshot {
+  /** The store position of the read. */
   readonly at: Position
-  /** The first one first. */
-  readonly places: readonly Placed[]
+  /** In queue order. */
+  readonly entries: readonly QueueEntry[]
 }
 
 /**
- * The directory of a queue: beside the path, hidden, so that listings do not show it and roles for the path's parent reach it.
+ * The directory of a queue. It is a hidden sibling of the path, so listings omit it, and permissions on the parent directory cover it.
  *
- * @throws RangeError when the path is none, is the root, or has names of dots: clients and servers resolve those.
+ * @throws RangeError if the path is invalid, is the root, or has `.` or `..` segments, which clients and servers would resolve.
  */
 export function queueDirectory(kind: 'lock' | 'election', path: string): string {
   const [, parent, name] = /^(\/|(?:\/[^/]+)+\/)([^/]+)$/.exec(path) ?? []
@@ -62,122 +60,122 @@ export function queueDirectory(kind: 'lock' | 'election', path: string): string 
   throw new RangeError(`"${path}" is not a valid name for a ${kind}: expected a path like "/name" or "/team/name"`)
 }
 
-/** The queue now, read linearizably. Empty when nobody stands there. @throws ClientError; the signal's reason. */
+/** Reads the queue linearizably. A missing directory is an empty queue. @throws ClientError; the signal's reason. */
 export async function readQueue(
   client: Pick<Keys, 'get'>,
   directory: string,
   signal: AbortSignal | undefined,
-): Promise<QueueEntries> {
+): Promise<QueueSnapshot> {
   try {
     const { node, index, clusterId } = await client.get(directory, { quorum: true, signal })
-    const places: Placed[] = []
+    const entries: QueueEntry[] = []
     for (const { key = '', value = '' } of node.nodes ?? []) {
       const name = key.slice(key.lastIndexOf('/') + 1)
       if (!/^\d+$/.test(name)) continue
-      places.push({ number: Number(name), path: `${directory}/${name}`, ...writtenIn(value) })
+      entries.push({ number: Number(name), path: `${directory}/${name}`, ...parseEntryValue(value) })
     }
-    return { at: { index, clusterId }, places: places.sort((a, b) => a.number - b.number) }
+    return { at: { index, clusterId }, entries: entries.sort((a, b) => a.number - b.number) }
   } catch (error) {
     if (!(error instanceof ApiError) || error.code !== ErrorCode.keyNotFound) throw error
-    return { at: { index: error.index, clusterId: '' }, places: [] }
+    return { at: { index: error.index, clusterId: '' }, entries: [] }
   }
 }
 
-/** Our place in a queue. */
-export class Place {
+/** Our own ticket in a queue. */
+export class QueueTicket {
   readonly #client: QueueClient
   readonly #directory: string
   readonly #keeper: Keeper
   readonly #key: KeptKey
   readonly #id: string
-  /** A request to make the place failed without a word of its fate: there may be a second one. */
-  readonly #mayHaveTwin: boolean
-  /** Of its name. */
+  /** An attempt to create the key had an unknown outcome, so a duplicate may exist. */
+  readonly #mayHaveDuplicate: boolean
+  /** The number in the key's name. */
   readonly number: number
 
-  /** Take one with `takePlace`. */
-  constructor(client: QueueClient, directory: string, keeper: Keeper, made: MadePlace) {
+  /** Use `takeTicket` to get one. */
+  constructor(client: QueueClient, directory: string, keeper: Keeper, created: CreatedTicket) {
     this.#client = client
     this.#directory = directory
     this.#keeper = keeper
-    this.#id = made.id
-    this.#mayHaveTwin = made.mayHaveTwin
-    this.number = made.number
-    this.#key = keeper.keep(made.path, made.sentAtMs)
+    this.#id = created.id
+    this.#mayHaveDuplicate = created.mayHaveDuplicate
+    this.number = created.number
+    this.#key = keeper.keep(created.path, created.sentAtMs)
   }
 
   get path(): string {
     return this.#key.path
   }
 
-  /** Aborts when the place is lost or left: see `Keeper.signal`. */
+  /** Aborts when the ticket is lost or released. See `Keeper.signal`. */
   get signal(): AbortSignal {
     return this.#key.signal
   }
 
-  /** For how long from now the place surely lasts. Milliseconds. */
+  /** How long the ticket certainly stays valid. */
   get remainingMs(): number {
     return this.#key.remainingMs
   }
 
   /**
-   * Resolves once this place is the first. Outages are waited out while the place lasts.
+   * Resolves once this ticket is first in the queue. Outages are retried for as long as the ticket is valid.
    *
-   * @param onWait Called once, when somebody is found to be before us, with what the first one wrote.
-   * @throws CoordinationError when the place is lost; ClientError that waiting does not cure; the signal's reason.
+   * @param onWait Called once with the holder's value, if another client is ahead.
+   * @throws CoordinationError if the ticket is lost; ClientError if it is not retriable; the signal's reason.
    */
   async untilFirst(signal: AbortSignal | undefined, onWait?: (first: string) => void): Promise<void> {
-    const over = signal === undefined ? this.signal : AbortSignal.any([this.signal, signal])
-    for (let failures = 0, waits = false; ; ) {
+    const stopSignal = signal === undefined ? this.signal : AbortSignal.any([this.signal, signal])
+    for (let failures = 0, hasNotified = false; ; ) {
       try {
-        const { at: position, places } = await readQueue(this.#client, this.#directory, over)
-        const at = places.findIndex((place) => place.number === this.number)
-        if (at < 0) throw this.#lost()
+        const { at: position, entries } = await readQueue(this.#client, this.#directory, stopSignal)
+        const at = entries.findIndex((entry) => entry.number === this.number)
+        if (at < 0) throw this.#dropAsLost()
         if (at === 0) {
-          over.throwIfAborted()
-          // After a pause of the process the answer may be read before the timer runs that should have come long before it.
+          stopSignal.throwIfAborted()
+          // Check the deadline: after a process pause, the response may be handled before the overdue timer fires.
           if (this.remainingMs > 0) return
-          throw this.#late()
+          throw this.#pausedError()
         }
-        const [first, before] = [places[0] as Placed, places[at - 1] as Placed]
-        if (!waits && first.id !== this.#id) {
+        const [first, predecessor] = [entries[0] as QueueEntry, entries[at - 1] as QueueEntry]
+        if (!hasNotified && first.id !== this.#id) {
           onWait?.(first.value)
-          waits = true
+          hasNotified = true
         }
-        // Our own first request, which came late. Nobody keeps it alive, so it would be in the way until its TTL ends.
-        if (before.id === this.#id) await removeOwn(this.#client, before.path)
-        await this.#untilGone(before, position, over)
+        // A duplicate from an earlier attempt of ours. It would block us until its TTL ends, so remove it.
+        if (predecessor.id === this.#id) await removeOwnKey(this.#client, predecessor.path)
+        await this.#untilGone(predecessor, position, stopSignal)
         failures = 0
       } catch (error) {
-        over.throwIfAborted()
+        stopSignal.throwIfAborted()
         if (!(error instanceof ClientError) || !error.retriable) throw error
         failures += 1
-        await pause(backoffMs(failures, DELAY_MS_MAX, DELAY_MS_MIN), over)
+        await pause(backoffMs(failures, DELAY_MS_MAX, DELAY_MS_MIN), stopSignal)
       }
     }
   }
 
-  /** The signal aborts, then the place is removed; one that is lost is left to its TTL. Never rejects. */
+  /** Aborts the signal, then deletes the key. A ticket that is already lost is left to expire. Never rejects. */
   async leave(): Promise<void> {
     if (this.signal.aborted) return
     this.#keeper.drop(this.#key, new CoordinationError('MUSTER_LOCK_RELEASED', `"${this.path}" was given back`))
-    await removePlace(this.#client, this.path)
-    if (this.#mayHaveTwin) await removeById(this.#client, this.#directory, this.#id)
+    await removeTicket(this.#client, this.path)
+    if (this.#mayHaveDuplicate) await removeById(this.#client, this.#directory, this.#id)
   }
 
-  /** Waits until the place before ours is gone, or may be. */
-  async #untilGone(before: Placed, after: Position, signal: AbortSignal): Promise<void> {
-    for await (const seen of this.#client.watch(before.path, { after, signal })) {
-      if (seen.kind === 'resync' || ENDS.has(seen.event.action)) return
+  /** Waits until the predecessor is gone, or may be. */
+  async #untilGone(predecessor: QueueEntry, after: Position, signal: AbortSignal): Promise<void> {
+    for await (const update of this.#client.watch(predecessor.path, { after, signal })) {
+      if (update.kind === 'resync' || REMOVAL_ACTIONS.has(update.event.action)) return
     }
   }
 
-  #late(): CoordinationError {
-    const sentence = `"${this.path}" could not be kept: this process was paused for too long`
-    return new CoordinationError('MUSTER_SESSION_LOST', sentence)
+  #pausedError(): CoordinationError {
+    const message = `"${this.path}" could not be kept: this process was paused for too long`
+    return new CoordinationError('MUSTER_SESSION_LOST', message)
   }
 
-  #lost(): CoordinationError {
+  #dropAsLost(): CoordinationError {
     const error = new CoordinationError(
       'MUSTER_LOCK_LOST',
       `"${this.path}" is gone: its TTL ended or somebody removed it`,
@@ -187,79 +185,80 @@ export class Place {
   }
 }
 
-/** A place that is being asked for. */
-interface Taking {
+/** The state of the attempts to create a ticket. */
+interface TicketRequest {
   readonly id: string
-  /** What the key shall hold. */
+  /** The value to store in the key. */
   readonly text: string
   /** Seconds. */
   readonly ttl: number
-  /** A request may have made it. */
-  mayStand: boolean
+  /** Whether an attempt may have created the key. */
+  mayExist: boolean
 }
 
-/** A place that was just made. */
-interface MadePlace {
+/** A ticket whose key was just created. */
+interface CreatedTicket {
   readonly id: string
   readonly path: string
   readonly number: number
   readonly sentAtMs: number
-  readonly mayHaveTwin: boolean
+  readonly mayHaveDuplicate: boolean
 }
 
 /**
- * Takes a place at the end of a queue, with the keeper's TTL.
+ * Takes a ticket at the end of a queue, with the keeper's TTL.
  *
- * @param value For others to read, see `Placed`.
- * @throws CoordinationError when the session is over; ClientError; the signal's reason.
+ * @param value Visible to other clients. See `QueueEntry`.
+ * @throws CoordinationError if the session has ended; ClientError; the signal's reason.
  */
-export async function takePlace(
+export async function takeTicket(
   client: QueueClient,
   directory: string,
   keeper: Keeper,
   value: string,
   signal: AbortSignal | undefined,
-): Promise<Place> {
+): Promise<QueueTicket> {
   const id = randomBytes(12).toString('base64url')
-  const taking: Taking = { id, text: JSON.stringify({ id, value }), ttl: keeper.ttl, mayStand: false }
-  const over = signal === undefined ? keeper.signal : AbortSignal.any([keeper.signal, signal])
+  const ticketRequest: TicketRequest = { id, text: JSON.stringify({ id, value }), ttl: keeper.ttl, mayExist: false }
+  const stopSignal = signal === undefined ? keeper.signal : AbortSignal.any([keeper.signal, signal])
   try {
-    const made = await makePlace(client, directory, taking, over)
-    over.throwIfAborted()
-    return new Place(client, directory, keeper, made)
+    const created = await createTicketKey(client, directory, ticketRequest, stopSignal)
+    stopSignal.throwIfAborted()
+    return new QueueTicket(client, directory, keeper, created)
   } catch (error) {
-    // It may stand there all the same, in the way of all who come later.
-    if (taking.mayStand) await removeById(client, directory, id)
+    // The key may exist despite the error, and would block all later waiters.
+    if (ticketRequest.mayExist) await removeById(client, directory, id)
     throw error
   }
 }
 
-/** Makes the key; where nobody says whether it was made, it is looked for by its random value before another is. */
-async function makePlace(
+/** Creates the key. After an attempt with an unknown outcome, it searches the queue for its random id before it tries again. */
+async function createTicketKey(
   client: QueueClient,
   directory: string,
-  taking: Taking,
+  ticketRequest: TicketRequest,
   signal: AbortSignal,
-): Promise<MadePlace> {
-  const { id, text, ttl } = taking
-  const beganAtMs = wakingNowMs()
-  for (let takings = 1; ; takings += 1) {
-    const sentAtMs = wakingNowMs()
-    const mayHaveTwin = takings > 1
+): Promise<CreatedTicket> {
+  const { id, text, ttl } = ticketRequest
+  const beganAtMs = bootClockNowMs()
+  for (let attempt = 1; ; attempt += 1) {
+    const sentAtMs = bootClockNowMs()
+    const mayHaveDuplicate = attempt > 1
     try {
       const { node } = await client.create(directory, text, { ttl, signal })
-      taking.mayStand = true
+      ticketRequest.mayExist = true
       const name = (node.key ?? '').slice((node.key ?? '').lastIndexOf('/') + 1)
-      return { id, path: `${directory}/${name}`, number: Number(name), sentAtMs, mayHaveTwin }
+      return { id, path: `${directory}/${name}`, number: Number(name), sentAtMs, mayHaveDuplicate }
     } catch (error) {
-      if (!(error instanceof ClientError && error.definite)) taking.mayStand = true
+      if (!(error instanceof ClientError && error.definite)) ticketRequest.mayExist = true
       signal.throwIfAborted()
-      if (!(error instanceof ClientError) || error.definite || !error.retriable || takings >= TAKINGS_MAX) throw error
-      await pause(backoffMs(takings, DELAY_MS_MAX, DELAY_MS_MIN), signal)
+      if (!(error instanceof ClientError) || error.definite || !error.retriable || attempt >= CREATE_ATTEMPTS_MAX)
+        throw error
+      await pause(backoffMs(attempt, DELAY_MS_MAX, DELAY_MS_MIN), signal)
       const found = await findById(client, directory, id, signal)
-      // Nobody knows which of the requests made it: its TTL is counted from the first.
+      // Any of the attempts may have created it, so count its TTL from the first.
       if (found !== undefined) {
-        return { id, path: found.path, number: found.number, sentAtMs: beganAtMs, mayHaveTwin: true }
+        return { id, path: found.path, number: found.number, sentAtMs: beganAtMs, mayHaveDuplicate: true }
       }
     }
   }
@@ -270,27 +269,27 @@ async function findById(
   directory: string,
   id: string,
   signal: AbortSignal | undefined,
-): Promise<Placed | undefined> {
-  const { places } = await readQueue(client, directory, signal)
-  return places.find((place) => place.id === id)
+): Promise<QueueEntry | undefined> {
+  const { entries } = await readQueue(client, directory, signal)
+  return entries.find((entry) => entry.id === id)
 }
 
-/** Removes all places with that random value. Never rejects: what stays goes when its TTL ends. */
+/** Removes all tickets with this random id. Never rejects, since any that remain will expire. */
 async function removeById(client: QueueClient, directory: string, id: string): Promise<void> {
   try {
-    const { places } = await readQueue(client, directory, AbortSignal.timeout(LOOK_MS_MAX))
-    await Promise.all(places.filter((place) => place.id === id).map(({ path }) => removePlace(client, path)))
+    const { entries } = await readQueue(client, directory, AbortSignal.timeout(CLEANUP_READ_TIMEOUT_MS))
+    await Promise.all(entries.filter((entry) => entry.id === id).map(({ path }) => removeTicket(client, path)))
   } catch {
-    // Without an answer there is nothing more to be done about it.
+    // The store is unreachable. The keys will expire by their TTL.
   }
 }
 
-function writtenIn(text: string): { readonly id: string; readonly value: string } {
+function parseEntryValue(text: string): { readonly id: string; readonly value: string } {
   try {
     const { id, value } = JSON.parse(text) as { readonly id?: unknown; readonly value?: unknown }
     if (typeof id === 'string' && typeof value === 'string') return { id, value }
   } catch {
-    // Somebody else's key: it has a place all the same.
+    // A key in another format still occupies its position in the queue.
   }
   return { id: '', value: '' }
 }

@@ -1,47 +1,43 @@
 /**
- * Taking away a key that is nobody's but ours.
- *
- * Owns: retries while a cluster is between two leaders, and their timeout; the empty directory that would stay behind. A key that is
- * left goes when its TTL ends.
+ * Best-effort deletion of our own keys, with retries that outlast a leader election. A key that cannot be deleted expires by its TTL.
  */
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import type { Keys } from '../keys/keys.ts'
 
-/** For how long a removal is tried: longer than a change of leaders takes. Milliseconds. */
+/** How long a deletion is retried. This is longer than a leader election takes. */
 const REMOVAL_MS_MAX = 3_000
 const ATTEMPT_MS_MAX = 1_500
 const DELAY_MS_MIN = 50
 const DELAY_MS_MAX = 500
 
 /**
- * Removes a place in a queue, and the queue's directory when nobody else stands there: names come and go, and empty directories would
- * stay for ever. Whoever comes meanwhile is safe: a directory that is not empty is not removed, and a new place makes it again.
- * Never rejects.
+ * Deletes a ticket, and then the queue's directory if it is empty, so that unused lock names leave nothing behind. This is safe against new
+ * waiters: the deletion fails on a non-empty directory, and a new ticket recreates it. Never rejects.
  */
-export async function removePlace(client: Pick<Keys, 'delete'>, path: string): Promise<void> {
+export async function removeTicket(client: Pick<Keys, 'delete'>, path: string): Promise<void> {
   const directory = path.slice(0, path.lastIndexOf('/'))
-  if (!(await removeOwn(client, path)) || directory === '') return
+  if (!(await removeOwnKey(client, path)) || directory === '') return
   try {
     await client.delete(directory, { dir: true, timeoutMs: ATTEMPT_MS_MAX, attemptsMax: 1 })
   } catch {
-    // Somebody stands there, or nobody could be asked: the next one to leave does it.
+    // The directory is not empty, or the request failed. The next client to leave the queue tries again.
   }
 }
 
 /**
- * Removes the key, and again while nobody knows whether it was. Never rejects; gives up after some three seconds.
- * @returns whether a server answered.
+ * Deletes a key, and retries for about three seconds. Never rejects.
+ * @returns whether a server responded.
  */
-export async function removeOwn(client: Pick<Keys, 'delete'>, path: string): Promise<boolean> {
-  const giveUp = AbortSignal.timeout(REMOVAL_MS_MAX)
-  for (let failures = 1; !giveUp.aborted; failures += 1) {
+export async function removeOwnKey(client: Pick<Keys, 'delete'>, path: string): Promise<boolean> {
+  const deadline = AbortSignal.timeout(REMOVAL_MS_MAX)
+  for (let failures = 1; !deadline.aborted; failures += 1) {
     try {
-      await client.delete(path, { timeoutMs: ATTEMPT_MS_MAX, signal: giveUp })
+      await client.delete(path, { timeoutMs: ATTEMPT_MS_MAX, signal: deadline })
       return true
     } catch (error) {
       if (!(error instanceof ClientError) || !error.retriable) return error instanceof ApiError
-      await pause(backoffMs(failures, DELAY_MS_MAX, DELAY_MS_MIN), giveUp)
+      await pause(backoffMs(failures, DELAY_MS_MAX, DELAY_MS_MIN), deadline)
     }
   }
   return false

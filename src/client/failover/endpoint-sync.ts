@@ -1,43 +1,41 @@
 /**
- * Endpoints from the cluster itself, and from `findEndpoints`.
+ * Periodically updates a client's endpoints from the member list and from `findEndpoints`. It also moves a lean client back to its
+ * preferred member.
  *
- * Owns: when they are asked for, and a lean client's return to its own member. Leaves to others: the list (endpoints), and whose server
- * a URL leads to (own-cluster).
- *
- * A published URL may be useless from here: `localhost`, or an address inside a container network. So unless the program has asked for
- * syncing, a URL is added only once it has answered. A failover then loses no time there.
+ * An advertised URL may be unreachable from here, such as `localhost` or an address in a container network. So unless `syncMs` is set, a
+ * URL is added only once it has responded. A failover then loses no time on it.
  */
 import type { MemberJson } from '../../api.ts'
 import type { Members } from '../cluster/members.ts'
 import type { CallOptions } from '../keys/key-options.ts'
 import type { ClientOptions } from '../options.ts'
-import { CROWDED_MS, type Http } from '../transport/http.ts'
-import { ENDPOINTS_MAX } from './choice.ts'
+import { type Http, SLOW_CONNECT_MS } from '../transport/http.ts'
+import { ENDPOINTS_MAX } from './endpoint-selector.ts'
 import { LOOPBACK } from './endpoints.ts'
-import { MEMBERS } from './fetch-identity.ts'
+import { MEMBERS_PATH } from './fetch-identity.ts'
 import { failoverUrls } from './own-cluster.ts'
 
-/** Before the first round, and after a sign of change. A program that asks one thing and ends makes none. */
-const SOON_MS = 1_000
-/** A client that hears of changes asks in one of so many rounds. */
-const SPARED_ROUNDS = 10
+/** The delay before the first sync, and after a hint of a change. A program that makes one request and exits never syncs. */
+const SYNC_DELAY_MS = 1_000
+/** A client whose event stream reports membership changes fetches the members only once in this many rounds. */
+const ROUNDS_PER_FETCH = 10
 
-/** Keeps the endpoints of one client. */
+/** Keeps the endpoints of one client up to date. */
 export class EndpointSync {
   readonly #http: Http
   readonly #members: Members
   readonly #options: Pick<ClientOptions, 'syncMs' | 'findEndpoints'>
   #timer: NodeJS.Timeout | undefined
-  #soon: NodeJS.Timeout | undefined
-  #published: readonly string[] = []
+  #delayTimer: NodeJS.Timeout | undefined
+  #advertised: readonly string[] = []
   #found: readonly string[] = []
-  #isAsking = false
-  /** Rounds in a row that did not ask for the members. */
-  #spared = 0
-  /** The last round has left no member to be tried again. */
+  #isSyncing = false
+  /** Consecutive rounds that did not fetch the members. */
+  #skippedRounds = 0
+  /** Whether the last round verified every advertised URL that is worth verifying. */
   #isComplete = false
-  /** The server that was in use then. Changes may have been missed on the way to another. */
-  #asked = ''
+  /** The server that was in use at the last fetch. After a failover, membership changes may have been missed. */
+  #lastEndpoint = ''
 
   constructor(http: Http, members: Members, options: ClientOptions) {
     this.#http = http
@@ -45,64 +43,71 @@ export class EndpointSync {
     this.#options = options
     const { syncMs } = http.settings
     if (syncMs === 0) return
-    // They hold nobody: a program that has nothing else to do ends.
-    this.#timer = setInterval(() => void this.#again(true).then(() => this.#returnToOwn()), syncMs).unref()
-    http.doubtMembers = () => this.#askSoon()
+    // The timers are unref'd, so that they do not keep the process alive.
+    this.#timer = setInterval(() => void this.#runRound(true).then(() => this.#returnToPreferred()), syncMs).unref()
+    http.scheduleMemberSync = () => this.#syncSoon()
     if (options.syncMs === undefined) {
-      http.learnMembers = () => this.#askWarily().catch(() => {})
-      this.#askSoon()
-    } else void this.#again()
+      http.learnMembers = () => this.#fetchAndVerify().catch(() => {})
+      this.#syncSoon()
+    } else void this.#runRound()
   }
 
   /** @throws ClientError. */
-  async now(options: CallOptions): Promise<void> {
-    this.#published = await this.#members.clientUrls(options)
-    this.#learn()
+  async syncNow(options: CallOptions): Promise<void> {
+    this.#advertised = await this.#members.clientUrls(options)
+    this.#updateEndpoints()
   }
 
   close(): void {
     clearInterval(this.#timer)
-    clearTimeout(this.#soon)
+    clearTimeout(this.#delayTimer)
   }
 
-  #learn(): void {
-    this.#http.endpoints.learn(this.#published, this.#found)
+  #updateEndpoints(): void {
+    this.#http.endpoints.learn(this.#advertised, this.#found)
   }
 
-  #askSoon(): void {
-    this.#soon ??= setTimeout(() => {
-      this.#soon = undefined
-      void this.#again()
-    }, SOON_MS).unref()
+  #syncSoon(): void {
+    this.#delayTimer ??= setTimeout(() => {
+      this.#delayTimer = undefined
+      void this.#runRound()
+    }, SYNC_DELAY_MS).unref()
   }
 
-  async #again(isRoutine = false): Promise<void> {
-    if (this.#http.over.aborted) return
-    if (this.#isAsking) return this.#askSoon()
-    this.#isAsking = true
-    this.#spared =
-      isRoutine && this.#isComplete && this.#http.hearsOfMembers && this.#http.endpoints.current === this.#asked
-        ? (this.#spared + 1) % SPARED_ROUNDS
+  async #runRound(isRoutine = false): Promise<void> {
+    if (this.#http.closed.aborted) return
+    if (this.#isSyncing) return this.#syncSoon()
+    this.#isSyncing = true
+    this.#skippedRounds =
+      isRoutine &&
+      this.#isComplete &&
+      this.#http.getsMemberEvents &&
+      this.#http.endpoints.current === this.#lastEndpoint
+        ? (this.#skippedRounds + 1) % ROUNDS_PER_FETCH
         : 0
-    const ask = (): Promise<void> => (this.#options.syncMs === undefined ? this.#askWarily() : this.now({}))
-    const members = this.#spared === 0 ? ask() : undefined
+    const fetchMembers = (): Promise<void> =>
+      this.#options.syncMs === undefined ? this.#fetchAndVerify() : this.syncNow({})
+    const members = this.#skippedRounds === 0 ? fetchMembers() : undefined
     for (const result of await Promise.allSettled([members, this.#find()])) {
       if (result.status === 'rejected')
         this.#http.settings.logger?.debug({ err: result.reason }, 'the list of members could not be fetched')
     }
-    this.#isAsking = false
+    this.#isSyncing = false
   }
 
-  /** Without this a rolling restart would leave no client at the last member, and most at the first. */
-  async #returnToOwn(): Promise<void> {
+  /**
+   * Switches back to a preferred member that is healthy. Otherwise a rolling restart would leave no client at the last member, and most at
+   * the first.
+   */
+  async #returnToPreferred(): Promise<void> {
     const { endpoints, hasRenewed, cluster } = this.#http
     for (const url of hasRenewed ? endpoints.preferred : []) {
       const beganMs = performance.now()
-      const answer = await this.#http.probe(url, '/health', true)
-      if (performance.now() - beganMs > CROWDED_MS) return
-      if (answer === undefined || !(await cluster.admits(url))) continue
-      endpoints.turnsStale(url, false)
-      return endpoints.worked(url)
+      const response = await this.#http.probe(url, '/health', true)
+      if (performance.now() - beganMs > SLOW_CONNECT_MS) return
+      if (response === undefined || !(await cluster.admits(url))) continue
+      endpoints.updateStale(url, false)
+      return endpoints.markHealthy(url)
     }
   }
 
@@ -110,35 +115,37 @@ export class EndpointSync {
     const found = (await this.#options.findEndpoints?.()) ?? []
     if (found.length === 0) return
     this.#found = found
-    this.#learn()
+    this.#updateEndpoints()
   }
 
-  async #askWarily(): Promise<void> {
+  async #fetchAndVerify(): Promise<void> {
     this.#isComplete = false
     const { current, urls } = this.#http.endpoints
-    this.#asked = current
+    this.#lastEndpoint = current
     for (const endpoint of new Set([current, ...urls])) {
-      const answer = await this.#http.probe(endpoint, MEMBERS, this.#http.cluster.isStranger(endpoint))
-      if (answer === undefined || answer.identity.clusterId === '') continue
-      if (!(await this.#http.cluster.accepts(endpoint, answer.identity))) continue
-      const { members } = JSON.parse(answer.text) as { readonly members: readonly Partial<MemberJson>[] }
-      const published = members.flatMap(({ clientURLs }) => clientURLs ?? []).slice(0, ENDPOINTS_MAX)
-      this.#published = published.filter((url) => urls.includes(url))
+      const response = await this.#http.probe(endpoint, MEMBERS_PATH, this.#http.cluster.isForeign(endpoint))
+      if (response === undefined || response.identity.clusterId === '') continue
+      if (!(await this.#http.cluster.accepts(endpoint, response.identity))) continue
+      const { members } = JSON.parse(response.text) as { readonly members: readonly Partial<MemberJson>[] }
+      const advertised = members.flatMap(({ clientURLs }) => clientURLs ?? []).slice(0, ENDPOINTS_MAX)
+      this.#advertised = advertised.filter((url) => urls.includes(url))
       const unknown = failoverUrls(members).filter((url) => !urls.includes(url))
       await Promise.all(unknown.map((url) => this.#verify(url, endpoint)))
-      this.#isComplete = unknown.every((url) => this.#published.includes(url) || !isWorthVerifying(url, endpoint))
-      return this.#learn()
+      this.#isComplete = unknown.every((url) => this.#advertised.includes(url) || !isWorthVerifying(url, endpoint))
+      return this.#updateEndpoints()
     }
   }
 
-  async #verify(url: string, teller: string): Promise<void> {
-    if (!isWorthVerifying(url, teller)) return
+  async #verify(url: string, sourceUrl: string): Promise<void> {
+    if (!isWorthVerifying(url, sourceUrl)) return
     if (!(await this.#http.cluster.admits(url))) return
-    this.#published = [...this.#published, url]
-    this.#learn()
+    this.#advertised = [...this.#advertised, url]
+    this.#updateEndpoints()
   }
 }
 
-function isWorthVerifying(url: string, teller: string): boolean {
-  return url.startsWith('https:') === teller.startsWith('https:') && (LOOPBACK.test(teller) || !LOOPBACK.test(url))
+function isWorthVerifying(url: string, sourceUrl: string): boolean {
+  return (
+    url.startsWith('https:') === sourceUrl.startsWith('https:') && (LOOPBACK.test(sourceUrl) || !LOOPBACK.test(url))
+  )
 }

@@ -1,28 +1,28 @@
-/** The request by which a server shows its cluster, on a connection that nothing else has used yet. */
+/** Fetches a server's cluster identity over a new connection, before any other request uses it. */
 import type { IncomingMessage } from 'node:http'
 import process from 'node:process'
 import type { Duplex } from 'node:stream'
 import { type ClusterIdentity, parseIdentityHeaders } from '../../platform/cluster-identity.ts'
 import { IdentityRefused } from '../transport/failures.ts'
 
-/** Answered without a login by muster and by etcd. */
-export const MEMBERS = '/v2/members'
-/** Marks the request of `fetchIdentity`. A proxy answers that itself, or two proxies that lead to each other would ask for ever. */
+/** muster and etcd serve this path without a login. */
+export const MEMBERS_PATH = '/v2/members'
+/** Marks the request of `fetchIdentity`. A proxy responds to it itself, or two proxies that point at each other would loop forever. */
 export const IDENTIFY_HEADER = 'muster-identify'
 
-/** Kept of a response that shows no identity, for the error's message. */
+/** How much of a failed response is kept for the error message. */
 const REFUSAL_CHARACTERS_MAX = 4096
 
 /**
- * Asks the server at the other end of a new connection for its identity, without a login. The connection stays open for its real user.
- * @throws IdentityRefused; what the connection throws.
+ * Requests the cluster identity over the socket, without a login. The socket stays open for the real request.
+ * @throws IdentityRefused, or a connection error.
  */
 export async function fetchIdentity(origin: string, socket: Duplex): Promise<ClusterIdentity> {
   const headers = { host: new URL(origin).host, connection: 'keep-alive', [IDENTIFY_HEADER]: 'true' }
-  // Not by `import`: see `short-wire.ts`.
+  // Not loaded with `import`, which is slower. See `node-http-transport.ts`.
   const request = process
     .getBuiltinModule('node:http')
-    .request({ createConnection: () => socket, path: MEMBERS, headers })
+    .request({ createConnection: () => socket, path: MEMBERS_PATH, headers })
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request.on('response', resolve).on('error', reject).end()
   })
@@ -33,6 +33,7 @@ export async function fetchIdentity(origin: string, socket: Duplex): Promise<Clu
   // etcd 0.4 has no such path.
   if (status !== 200 && status !== 404) throw new IdentityRefused(status, text)
   await released
-  if (!socket.writable) throw new Error(`it closed the connection after GET ${MEMBERS}: it must support keep-alive`)
+  if (!socket.writable)
+    throw new Error(`it closed the connection after GET ${MEMBERS_PATH}: it must support keep-alive`)
   return parseIdentityHeaders(response.headers)
 }

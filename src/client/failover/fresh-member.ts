@@ -1,46 +1,46 @@
-/** Where a read goes after a member has answered that its data may be stale. */
+/** Finds a member with fresh data for a read, after another member has marked its response as stale. */
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import type { Endpoints } from './endpoints.ts'
 import type { OwnCluster } from './own-cluster.ts'
 
-/** A member answers this with 200 only if it has a leader and is not stale. It answers at once, and needs no login. */
-const LEADER = '/v2/members/leader'
-/** After a search in vain, none is made for so many times as long. During an outage, reads then seldom wait for members that are gone. */
-const REST_FACTOR = 10
-const REST_MS_MIN = 1_000
+/** A member responds with 200 here only if it has a leader and is not stale. It responds at once, and needs no login. */
+const LEADER_PATH = '/v2/members/leader'
+/** After a failed search, the backoff is this many times its duration. During an outage, reads then rarely wait for dead members. */
+const BACKOFF_FACTOR = 10
+const BACKOFF_MS_MIN = 1_000
 
-/** What is asked of the client. */
+/** The parts of the client that the search uses. */
 export interface FreshSearchPort {
   readonly endpoints: Endpoints
   readonly cluster: OwnCluster
-  /** Undefined: the answer was not 200. */
+  /** Resolves to undefined unless the status is 200. */
   probe(url: string, target: string, isAnonymous: boolean): Promise<{ readonly identity: ClusterIdentity } | undefined>
   learnMembers(): Promise<void>
 }
 
-/** The first of these members to say that it is fresh. Undefined: none does. */
+/** The first of these members to confirm that it is fresh. Undefined if none does. */
 export function firstFresh(http: FreshSearchPort, urls: readonly string[]): Promise<string | undefined> {
-  const looks = urls.map(async (url) => {
-    const answer = await http.probe(url, LEADER, true)
-    if (answer === undefined || !http.cluster.matches(url, answer.identity)) throw new Error('not fresh')
+  const probes = urls.map(async (url) => {
+    const response = await http.probe(url, LEADER_PATH, true)
+    if (response === undefined || !http.cluster.matches(url, response.identity)) throw new Error('not fresh')
     return url
   })
-  return Promise.any(looks).catch(() => undefined)
+  return Promise.any(probes).catch(() => undefined)
 }
 
-/** One search at a time, which all reads of a client share. */
+/** Runs one search at a time, which all reads of a client share. */
 export class FreshSearch {
   readonly #http: FreshSearchPort
   #search: Promise<boolean> | undefined
-  #restUntilMs = 0
+  #backoffUntilMs = 0
 
   constructor(http: FreshSearchPort) {
     this.#http = http
   }
 
-  /** Moves the client from that member to a fresh one. @returns whether there is one. */
-  async leave(stale: string): Promise<boolean> {
-    if (performance.now() < this.#restUntilMs) return false
+  /** Switches the client from a stale member to a fresh one. @returns whether it found one. */
+  async switchFrom(stale: string): Promise<boolean> {
+    if (performance.now() < this.#backoffUntilMs) return false
     this.#search ??= this.#find(stale).finally(() => (this.#search = undefined))
     return this.#search
   }
@@ -48,20 +48,20 @@ export class FreshSearch {
   async #find(stale: string): Promise<boolean> {
     const { endpoints } = this.#http
     const beganMs = performance.now()
-    const among = (skipped: readonly string[]): Promise<string | undefined> =>
+    const searchExcept = (skipped: readonly string[]): Promise<string | undefined> =>
       firstFresh(
         this.#http,
         endpoints.urls.filter((url) => !skipped.includes(url)),
       )
     const known = endpoints.urls
-    const fresh = (await among([stale])) ?? (await this.#http.learnMembers().then(() => among(known)))
+    const fresh = (await searchExcept([stale])) ?? (await this.#http.learnMembers().then(() => searchExcept(known)))
     if (fresh === undefined) {
       const nowMs = performance.now()
-      this.#restUntilMs = nowMs + Math.max(REST_MS_MIN, REST_FACTOR * (nowMs - beganMs))
+      this.#backoffUntilMs = nowMs + Math.max(BACKOFF_MS_MIN, BACKOFF_FACTOR * (nowMs - beganMs))
       return false
     }
-    endpoints.turnsStale(fresh, false)
-    endpoints.worked(fresh)
+    endpoints.updateStale(fresh, false)
+    endpoints.markHealthy(fresh)
     return true
   }
 }

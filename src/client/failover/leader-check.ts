@@ -1,145 +1,147 @@
 /**
- * Whether the server at which polls wait still belongs to a cluster that works.
+ * Periodically checks that a server with waiting watches still has a leader, and notifies those watches if it does not.
  *
- * Owns: asking now and then, for as long as somebody waits there, and telling all who do. Leaves to others: the request, which server
- * is next (http).
- *
- * A member that is cut off from the others goes on answering reads and polls, of what it knew: whoever waits there would hear of
- * nothing, and of no failure either, for as long as the cut lasts.
+ * A member that is cut off from the others still serves reads and polls from its old data. Without this check, a watch there would get
+ * neither events nor an error for as long as the partition lasts.
  */
 
 import { ClientError } from '../errors.ts'
 import type { Endpoints } from './endpoints.ts'
 
-/** How often a server is found without a leader, in a row, before it is left: elections pass. */
-const LOOKS_MIN = 2
-/** The part of the time between looks after which a server without a leader is looked at again. */
-const AGAIN = 0.4
-/** Many clients that began together ask at different times. */
+/** Consecutive checks without a leader before the client fails over. A single one may just be an election. */
+const MISSES_MAX = 2
+/** After a check without a leader, the next one follows after this fraction of the interval. */
+const RECHECK_FACTOR = 0.4
+/** Spreads the checks of clients that started together. */
 const JITTER = 0.2
 const POSTPONED_MS_MAX = 60_000
 
-/** What is asked of the client. */
+/** The parts of the client that the check uses. */
 export interface LeaderCheckPort {
-  readonly endpoints: Pick<Endpoints, 'isLeaderless' | 'ledOrNot'>
-  /** Whether a server knows of a leader; true when it does not say. Rejects when it does not answer. */
+  readonly endpoints: Pick<Endpoints, 'isLeaderless' | 'setHasLeader'>
+  /** Whether a server has a leader. True if it cannot report that. Rejects if the server does not respond. */
   hasLeader(endpoint: string): Promise<boolean>
-  /** Another server is to be asked from now on. */
-  leave(endpoint: string, error: ClientError): void
+  /** Switches the client to another server. */
+  failOver(endpoint: string, error: ClientError): void
 }
 
-/** A poll that waits. */
-export interface Waiter {
-  /** The server is to be left. Called at most once, and nothing after it. */
-  readonly left: (error: ClientError) => void
+/** The callbacks of a waiting poll or stream. */
+export interface LeaderCheckListener {
+  /** The server has no leader, so the watch must move. Called at most once, and no other callback follows it. */
+  readonly onLeaderless: (error: ClientError) => void
   /** The server had no leader, and has one again. */
-  readonly led: () => void
-  /** The server did not answer. Streams have signs of life of their own, and need not know. */
-  readonly unanswered?: () => void
+  readonly onLeaderBack: () => void
+  /** The server did not respond to the check. Streams have their own heartbeats, and do not need this. */
+  readonly onUnreachable?: () => void
 }
 
-/** Servers at which nobody waits any more, but did lately. */
-const PLACES_MAX = 200
+/** The most servers remembered. Beyond that, those without a waiting watch are dropped. */
+const SERVERS_MAX = 200
 
-interface Place {
-  readonly waiting: Set<Waiter>
+interface CheckedServer {
+  readonly waiting: Set<LeaderCheckListener>
   timer: NodeJS.Timeout | undefined
-  /** When it is to be looked at next: also polls that follow each other closely must not put that off for ever. `performance.now()`. */
+  /** The `performance.now()` time of the next check. It is kept between polls, so that short polls cannot postpone the check forever. */
   dueMs: number
-  /** Looks in a row that found no leader. */
-  without: number
+  /** Consecutive checks that found no leader. */
+  misses: number
 }
 
-/** Looks at servers for all polls of one client. */
+/** Runs the leader checks for all watches of one client. */
 export class LeaderCheck {
   readonly #http: LeaderCheckPort
-  readonly #lookMs: number
-  readonly #places = new Map<string, Place>()
+  readonly #intervalMs: number
+  readonly #servers = new Map<string, CheckedServer>()
 
-  /** @param lookMs Between two looks; 0: never. */
-  constructor(http: LeaderCheckPort, lookMs: number) {
+  /** @param intervalMs The time between checks. 0 disables them. */
+  constructor(http: LeaderCheckPort, intervalMs: number) {
     this.#http = http
-    this.#lookMs = lookMs
+    this.#intervalMs = intervalMs
   }
 
-  /** A poll waits at a server. @returns to be called when it is over. */
-  begin(endpoint: string, waiter: Waiter): () => void {
-    if (this.#lookMs === 0) return () => {}
-    const place = this.#placeOf(endpoint)
-    place.waiting.add(waiter)
-    if (place.waiting.size === 1) this.#schedule(endpoint, place)
+  /** Registers a watch that waits at a server. @returns a function to call when the wait has ended. */
+  begin(endpoint: string, listener: LeaderCheckListener): () => void {
+    if (this.#intervalMs === 0) return () => {}
+    const server = this.#serverOf(endpoint)
+    server.waiting.add(listener)
+    if (server.waiting.size === 1) this.#schedule(endpoint, server)
     return () => {
-      if (place.waiting.delete(waiter) && place.waiting.size === 0) clearTimeout(place.timer)
+      if (server.waiting.delete(listener) && server.waiting.size === 0) clearTimeout(server.timer)
     }
   }
 
-  /** A server has just shown that it has a leader, and need not be asked for so long. */
+  /** Postpones the next check, because the server has just shown that it has a leader. */
   postpone(endpoint: string, forMs: number): void {
-    const place = this.#places.get(endpoint)
-    if (place === undefined || place.without > 0 || this.#http.endpoints.isLeaderless(endpoint)) return
-    place.dueMs = Math.max(place.dueMs, performance.now() + Math.min(forMs, POSTPONED_MS_MAX))
-    if (place.waiting.size > 0) this.#schedule(endpoint, place)
+    const server = this.#servers.get(endpoint)
+    if (server === undefined || server.misses > 0 || this.#http.endpoints.isLeaderless(endpoint)) return
+    server.dueMs = Math.max(server.dueMs, performance.now() + Math.min(forMs, POSTPONED_MS_MAX))
+    if (server.waiting.size > 0) this.#schedule(endpoint, server)
   }
 
-  /** The client is closed. Not every waiter hears of that: a stream that has ended may still have events that nobody reads. */
+  /** Stops all checks when the client closes. A listener may still be registered: an ended stream can have unread events. */
   close(): void {
-    for (const { waiting, timer } of this.#places.values()) {
+    for (const { waiting, timer } of this.#servers.values()) {
       waiting.clear()
       clearTimeout(timer)
     }
   }
 
-  #placeOf(endpoint: string): Place {
-    const known = this.#places.get(endpoint)
+  #serverOf(endpoint: string): CheckedServer {
+    const known = this.#servers.get(endpoint)
     if (known !== undefined) return known
-    for (const [other, { waiting }] of this.#places) {
-      if (this.#places.size < PLACES_MAX) break
-      if (waiting.size === 0) this.#places.delete(other)
+    for (const [other, { waiting }] of this.#servers) {
+      if (this.#servers.size < SERVERS_MAX) break
+      if (waiting.size === 0) this.#servers.delete(other)
     }
-    const place = { waiting: new Set<Waiter>(), timer: undefined, dueMs: this.#dueIn(this.#lookMs), without: 0 }
-    this.#places.set(endpoint, place)
-    return place
+    const server = {
+      waiting: new Set<LeaderCheckListener>(),
+      timer: undefined,
+      dueMs: this.#dueIn(this.#intervalMs),
+      misses: 0,
+    }
+    this.#servers.set(endpoint, server)
+    return server
   }
 
   #dueIn(ms: number): number {
     return performance.now() + ms * (1 - JITTER * Math.random())
   }
 
-  #schedule(endpoint: string, place: Place): void {
-    clearTimeout(place.timer)
-    place.timer = setTimeout(() => void this.#look(endpoint, place), Math.max(0, place.dueMs - performance.now()))
+  #schedule(endpoint: string, server: CheckedServer): void {
+    clearTimeout(server.timer)
+    server.timer = setTimeout(() => void this.#check(endpoint, server), Math.max(0, server.dueMs - performance.now()))
   }
 
-  async #look(endpoint: string, place: Place): Promise<void> {
+  async #check(endpoint: string, server: CheckedServer): Promise<void> {
     const { endpoints } = this.#http
-    // While the answer is awaited, others may begin to wait, and would look too.
-    place.dueMs = this.#dueIn(this.#lookMs)
+    // Set this before the request, so that a watch that starts meanwhile does not trigger a second check.
+    server.dueMs = this.#dueIn(this.#intervalMs)
     try {
-      const has = await this.#http.hasLeader(endpoint)
-      place.without = has ? 0 : place.without + 1
-      if (has && endpoints.isLeaderless(endpoint)) {
-        endpoints.ledOrNot(endpoint, true)
-        for (const { led } of place.waiting) led()
+      const hasLeader = await this.#http.hasLeader(endpoint)
+      server.misses = hasLeader ? 0 : server.misses + 1
+      if (hasLeader && endpoints.isLeaderless(endpoint)) {
+        endpoints.setHasLeader(endpoint, true)
+        for (const { onLeaderBack } of server.waiting) onLeaderBack()
       }
     } catch {
-      // A machine that has vanished breaks no connection.
-      for (const { unanswered } of place.waiting) unanswered?.()
+      // Notify the polls, because a machine that has vanished does not close their connections.
+      for (const { onUnreachable } of server.waiting) onUnreachable?.()
     }
-    if (place.without > 0) place.dueMs = this.#dueIn(this.#lookMs * AGAIN)
-    if (place.without >= LOOKS_MIN) {
-      place.without = 0
-      endpoints.ledOrNot(endpoint, false)
-      const error = leaderless(endpoint)
-      this.#http.leave(endpoint, error)
-      const waiting = [...place.waiting]
-      place.waiting.clear()
-      for (const { left } of waiting) left(error)
+    if (server.misses > 0) server.dueMs = this.#dueIn(this.#intervalMs * RECHECK_FACTOR)
+    if (server.misses >= MISSES_MAX) {
+      server.misses = 0
+      endpoints.setHasLeader(endpoint, false)
+      const error = noLeaderError(endpoint)
+      this.#http.failOver(endpoint, error)
+      const waiting = [...server.waiting]
+      server.waiting.clear()
+      for (const { onLeaderless } of waiting) onLeaderless(error)
     }
-    if (place.waiting.size > 0) this.#schedule(endpoint, place)
+    if (server.waiting.size > 0) this.#schedule(endpoint, server)
   }
 }
 
-function leaderless(endpoint: string): ClientError {
+function noLeaderError(endpoint: string): ClientError {
   return new ClientError('MUSTER_CLIENT_NO_LEADER', `${endpoint} knows of no leader: its data may be stale`, {
     definite: true,
     retriable: true,

@@ -1,112 +1,112 @@
 /**
- * Which cluster a command, an agent, a proxy or the library talks to. The endpoints that the user gave decide.
+ * Makes sure that a command, agent, proxy or library client stays with the cluster that its given endpoints belong to.
  *
- * - Any other URL is a hint from a member, and may lead elsewhere from here. Each connection to it must first show the same identity.
- * - Another cluster is followed only at a given endpoint, as after a restore, and only while ours has no healthy member.
- *
- * Leaves to others: comparing identities (`platform/cluster-identity.ts`), requests (a port), and moving on from a stranger.
+ * - Any other URL is only a hint from a member, and may lead elsewhere from this machine. Each connection to it must first show the same
+ * cluster identity.
+ * - The client switches to another cluster only at a given endpoint, as after a restore, and only while its own has no healthy member.
  */
 import type { Duplex } from 'node:stream'
 import type { MemberJson } from '../../api.ts'
 import { type ClusterIdentity, describeIdentity, isSameCluster } from '../../platform/cluster-identity.ts'
-import { Stranger } from '../transport/failures.ts'
-import { ENDPOINTS_MAX } from './choice.ts'
-import { fetchIdentity, MEMBERS } from './fetch-identity.ts'
+import { OtherClusterError } from '../transport/failures.ts'
+import { ENDPOINTS_MAX } from './endpoint-selector.ts'
+import { fetchIdentity, MEMBERS_PATH } from './fetch-identity.ts'
 
-/** A cluster that has run beside ours is followed only when ours has been down for so long. An election is shorter. Milliseconds. */
+/** If both clusters were seen running, the client switches only after its own has been down this long. An election is shorter. */
 const DOWN_MS_MIN = 10_000
-/** While ours is thought to be down, its answers lead to another look this often. */
-const LOOK_AGAIN_MS = 1_000
+/** While our cluster is considered down, a response from it triggers another health check at most this often. */
+const RECHECK_MS = 1_000
 
 export interface OwnClusterPort {
   /** Client URLs. */
   urls(): readonly string[]
   /** Whether the user named that URL, or one with its origin. */
   isGiven(url: string): boolean
-  /** A GET without a login, in a bounded time. Undefined: it was not answered with 200. */
+  /** A GET without a login, with a timeout. Resolves to undefined unless the status is 200. */
   probe(url: string, target: string): Promise<{ readonly identity: ClusterIdentity } | undefined>
-  /** Asks the given endpoints again, for a caller that sends its requests only to other URLs and would not notice a restore. */
+  /** Queries the given endpoints again. For a caller that otherwise uses only other URLs, and would not notice a restore. */
   readonly refresh?: (() => Promise<void>) | undefined
   warn(fields: object, message: string): void
 }
 
-/** What opens connections has to ask before it uses one. */
+/** The check that a transport must run on a new connection before it uses it. */
 export type ConnectionGuard = Pick<OwnCluster, 'needsCheck' | 'check'>
 
 export class OwnCluster {
   readonly #port: OwnClusterPort
-  /** The identity with which each URL was refused. Beyond `ENDPOINTS_MAX` they are forgotten, and found again. */
-  readonly #strangers = new Map<string, ClusterIdentity>()
-  /** URLs that the log has reported, with the same bound. */
+  /** URLs at which another cluster responded, with that cluster's identity. The map is cleared at `ENDPOINTS_MAX` entries. */
+  readonly #foreign = new Map<string, ClusterIdentity>()
+  /** URLs that have been logged. The set is cleared at `ENDPOINTS_MAX` entries. */
   readonly #reported = new Set<string>()
-  /** Open connections to URLs that were not given, with whether they have passed their check. Their owners bound them. */
+  /** Open connections to URLs that were not given, and whether each has passed its check. The connection pools limit their number. */
   readonly #connections = new Map<Duplex, boolean>()
   #identity: ClusterIdentity | undefined
   #generation = 0
-  #looking: Promise<number | undefined> | undefined
+  #healthCheck: Promise<number | undefined> | undefined
   #down: { readonly sinceMs: number; readonly seenMs: number } | undefined
 
-  /** @param identity as it was saved by an earlier run. */
+  /** @param identity The identity saved by an earlier run. */
   constructor(port: OwnClusterPort, identity?: ClusterIdentity) {
     this.#port = port
     this.#identity = identity
   }
 
-  /** The first that was heard, until another is followed. Undefined: none yet, so no URL has been learned either. */
+  /** Our cluster's identity: the first one seen, until the client switches. While it is undefined, no URL has been learned either. */
   get identity(): ClusterIdentity | undefined {
     return this.#identity
   }
 
-  /** How often another cluster was followed. */
+  /** How many times the client has switched to another cluster. */
   get generation(): number {
     return this.#generation
   }
 
-  /** A server has listed the members. If it showed no id, as etcd 0.4 does, then those members must show none either. */
-  noteMemberList(seen: ClusterIdentity): void {
-    this.#identity ??= seen
+  /** Records the identity from a member list. If it has no id, as with etcd 0.4, the listed members must have none either. */
+  noteMemberList(reported: ClusterIdentity): void {
+    this.#identity ??= reported
   }
 
-  /** Whether a response needs no further look. One without a cluster id says nothing. */
-  matches(url: string, seen: ClusterIdentity): boolean {
-    if (seen.clusterId === '') return true
-    const own = this.#identity?.clusterId ? this.#identity : seen
-    if (!isSameCluster(own, seen)) return false
-    // An upgraded member shows more than before, and members come and go. A twin must not be the one who fills those gaps.
-    const isNews = seen.founding !== own.founding || seen.disks !== undefined
+  /** Whether a response is consistent with our cluster's identity. A response without a cluster id always is. */
+  matches(url: string, reported: ClusterIdentity): boolean {
+    if (reported.clusterId === '') return true
+    const own = this.#identity?.clusterId ? this.#identity : reported
+    if (!isSameCluster(own, reported)) return false
+    // The identity gains details as members are upgraded or replaced. Accept them only from a given endpoint, never from another cluster
+    // with the same id.
+    const hasNewDetails = reported.founding !== own.founding || reported.disks !== undefined
     this.#identity =
-      isNews && this.#port.isGiven(url)
-        ? { clusterId: own.clusterId, founding: seen.founding || own.founding, disks: seen.disks ?? own.disks }
+      hasNewDetails && this.#port.isGiven(url)
+        ? { clusterId: own.clusterId, founding: reported.founding || own.founding, disks: reported.disks ?? own.disks }
         : own
-    // Or two short outages would count as a long one.
-    if (this.#down !== undefined && performance.now() - this.#down.seenMs > LOOK_AGAIN_MS) void this.#look()
+    // Recheck the health, or two short outages would count as one long one.
+    if (this.#down !== undefined && performance.now() - this.#down.seenMs > RECHECK_MS) void this.#checkHealth()
     return true
   }
 
-  isStranger(url: string): boolean {
-    return this.#strangers.has(url)
+  isForeign(url: string): boolean {
+    return this.#foreign.has(url)
   }
 
-  /** Whether a response counts: it comes from our cluster, or from the one that is ours from now on. */
-  async accepts(url: string, seen: ClusterIdentity): Promise<boolean> {
-    if (!this.matches(url, seen)) {
-      if (!this.#port.isGiven(url) || !(await this.#mayFollow(url, seen))) {
-        if (this.#strangers.size >= ENDPOINTS_MAX) this.#strangers.clear()
-        this.#strangers.set(url, seen)
-        this.#report(url, seen)
+  /** Whether to use a response: it comes from our cluster, or from the one that the client now switches to. */
+  async accepts(url: string, reported: ClusterIdentity): Promise<boolean> {
+    if (!this.matches(url, reported)) {
+      if (!this.#port.isGiven(url) || !(await this.#mayFollow(url, reported))) {
+        if (this.#foreign.size >= ENDPOINTS_MAX) this.#foreign.clear()
+        this.#foreign.set(url, reported)
+        this.#report(url, reported)
         return false
       }
-      // Several responses may have waited for the same verdict.
-      if (!this.#isOwn(seen)) this.#follow(url, seen)
+      // A concurrent response may have caused the switch already.
+      if (!this.#isOwn(reported)) this.#follow(url, reported)
     }
-    this.#strangers.delete(url)
+    this.#foreign.delete(url)
     return true
   }
 
-  /** Asks a server whose it is, before it gets a request or a login. */
+  /** Checks a server's cluster identity before it gets a request or credentials. */
   async admits(url: string): Promise<boolean> {
-    const seen = await this.#identityAt(url)
-    return seen !== undefined && this.accepts(url, seen)
+    const reported = await this.#identityAt(url)
+    return reported !== undefined && this.accepts(url, reported)
   }
 
   /** Whether a new connection must pass `check` first. Before the first response, only a given endpoint's redirect can lead elsewhere. */
@@ -115,24 +115,24 @@ export class OwnCluster {
   }
 
   /**
-   * Makes sure that a new connection leads to our cluster, or closes it. It is the connection that is checked and not its URL, because the
-   * next one may reach another server: containers reuse addresses, and a name may have several.
+   * Verifies that a new connection leads to our cluster, and closes it otherwise. Each connection is checked, because the next one to the
+   * same URL may reach another server: containers reuse addresses, and a name may have several.
    *
-   * @param timeoutMs 0: the caller closes a connection that takes too long.
-   * @throws Stranger; IdentityRefused; what the connection throws.
+   * @param timeoutMs 0 if the caller enforces its own timeout.
+   * @throws OtherClusterError; IdentityRefused; a connection error.
    */
   async check(origin: string, socket: Duplex, timeoutMs: number): Promise<void> {
-    const overdue = (): void => void socket.destroy(connectTimeout(timeoutMs))
-    using _timer = timeoutMs > 0 ? setTimeout(overdue, timeoutMs) : undefined
+    const onTimeout = (): void => void socket.destroy(connectTimeout(timeoutMs))
+    using _timer = timeoutMs > 0 ? setTimeout(onTimeout, timeoutMs) : undefined
     this.#connections.set(socket, false)
     socket.on('error', () => {}).once('close', () => this.#connections.delete(socket))
     try {
-      const seen = await fetchIdentity(origin, socket)
-      // A look is part of a refresh, and cannot wait for it.
-      if (!this.#isOwn(seen) && this.#looking === undefined) await this.#port.refresh?.()
-      if (!this.#isOwn(seen)) {
-        this.#report(origin, seen)
-        throw new Stranger()
+      const reported = await fetchIdentity(origin, socket)
+      // Skip the refresh during a health check. The check may be part of a refresh, which would then wait for itself.
+      if (!this.#isOwn(reported) && this.#healthCheck === undefined) await this.#port.refresh?.()
+      if (!this.#isOwn(reported)) {
+        this.#report(origin, reported)
+        throw new OtherClusterError()
       }
       if (socket.destroyed) throw socket.errored ?? new Error('it closed the connection')
       this.#connections.set(socket, true)
@@ -142,61 +142,61 @@ export class OwnCluster {
     }
   }
 
-  /** Ends the checks in progress. Nobody else has those connections yet. */
+  /** Destroys the connections that are still being checked, since no pool owns them yet. */
   close(): void {
     for (const [socket, hasPassed] of this.#connections) if (!hasPassed) socket.destroy()
   }
 
-  #isOwn(seen: ClusterIdentity): boolean {
-    return this.#identity !== undefined && isSameCluster(this.#identity, seen)
+  #isOwn(reported: ClusterIdentity): boolean {
+    return this.#identity !== undefined && isSameCluster(this.#identity, reported)
   }
 
-  async #mayFollow(url: string, seen: ClusterIdentity): Promise<boolean> {
-    const downMs = await this.#look(url)
-    if (this.#isOwn(seen)) return true
-    const isKnown = [...this.#strangers].some(([at, known]) => this.#port.isGiven(at) && isSameCluster(known, seen))
+  async #mayFollow(url: string, reported: ClusterIdentity): Promise<boolean> {
+    const downMs = await this.#checkHealth(url)
+    if (this.#isOwn(reported)) return true
+    const isKnown = [...this.#foreign].some(([at, known]) => this.#port.isGiven(at) && isSameCluster(known, reported))
     return downMs !== undefined && (!isKnown || downMs >= DOWN_MS_MIN)
   }
 
-  #follow(url: string, seen: ClusterIdentity): void {
-    const from = describeIdentity(this.#identity ?? seen)
+  #follow(url: string, reported: ClusterIdentity): void {
+    const from = describeIdentity(this.#identity ?? reported)
     this.#port.warn(
-      { url, from, to: describeIdentity(seen) },
+      { url, from, to: describeIdentity(reported) },
       `following another cluster: it answers at ${url}, and the former one has no healthy member. That is expected after a restore`,
     )
-    this.#identity = seen
+    this.#identity = reported
     this.#generation += 1
     this.#down = undefined
-    this.#strangers.clear()
+    this.#foreign.clear()
     this.#reported.clear()
     for (const [socket, hasPassed] of this.#connections) if (hasPassed) socket.destroy()
   }
 
-  #report(url: string, seen: ClusterIdentity): void {
+  #report(url: string, reported: ClusterIdentity): void {
     if (this.#reported.has(url)) return
     if (this.#reported.size >= ENDPOINTS_MAX) this.#reported.clear()
     this.#reported.add(url)
     const advice = this.#port.isGiven(url) ? 'Check the endpoints' : "Check the members' --advertise-client-urls"
     this.#port.warn(
-      { url, cluster: describeIdentity(seen) },
+      { url, cluster: describeIdentity(reported) },
       `not using ${url}: another cluster answers there. ${advice}`,
     )
   }
 
-  #look(except = ''): Promise<number | undefined> {
-    this.#looking ??= this.#downMs(except).finally(() => (this.#looking = undefined))
-    return this.#looking
+  #checkHealth(except = ''): Promise<number | undefined> {
+    this.#healthCheck ??= this.#measureDowntime(except).finally(() => (this.#healthCheck = undefined))
+    return this.#healthCheck
   }
 
-  /** For how long our cluster is known to be down. Undefined: it is healthy. */
-  async #downMs(except: string): Promise<number | undefined> {
-    const looks = this.#port.urls().map(async (url) => {
-      const seen = url === except ? undefined : await this.#identityAt(url)
-      const isOurs = seen !== undefined && this.#isOwn(seen)
+  /** Probes our members. Returns how long our cluster is known to have been down, or undefined if it is healthy. */
+  async #measureDowntime(except: string): Promise<number | undefined> {
+    const probes = this.#port.urls().map(async (url) => {
+      const reported = url === except ? undefined : await this.#identityAt(url)
+      const isOurs = reported !== undefined && this.#isOwn(reported)
       if (!isOurs || (await this.#port.probe(url, '/health')) === undefined) throw new Error('no healthy member')
     })
     try {
-      await Promise.any(looks)
+      await Promise.any(probes)
       this.#down = undefined
       return undefined
     } catch {
@@ -208,19 +208,19 @@ export class OwnCluster {
   }
 
   async #identityAt(url: string): Promise<ClusterIdentity | undefined> {
-    return (await this.#port.probe(url, MEMBERS))?.identity
+    return (await this.#port.probe(url, MEMBERS_PATH))?.identity
   }
 }
 
 /**
- * The advertised URLs that are worth trying when the server that listed them fails. A lone member has none: it is that server. Nor could its
- * URL be checked against etcd, where all lone members with the defaults have one id.
+ * The advertised URLs to try if the server that listed them fails. A single-member cluster has none, since the member is that server. Its
+ * URL could not be verified on etcd either, where all default single-member clusters have the same id.
  */
 export function failoverUrls(members: readonly Partial<MemberJson>[]): readonly string[] {
   return members.length < 2 ? [] : members.flatMap(({ clientURLs }) => clientURLs ?? []).slice(0, ENDPOINTS_MAX)
 }
 
-/** With undici's code, which callers know from a connection that is not accepted. */
+/** Uses undici's code for a connect timeout, which callers already handle. */
 function connectTimeout(timeoutMs: number): Error {
   const error = new Error(`it did not say within ${timeoutMs} ms which cluster it belongs to`)
   return Object.assign(error, { code: 'UND_ERR_CONNECT_TIMEOUT' })

@@ -1,31 +1,31 @@
 /**
- * How often one client may ask servers again that have failed it: a token bucket, which answers fill.
+ * A token bucket that limits the retries of one client. Successful responses refill it.
  *
- * Without it, a cluster that fails because it has too much to do would get each request several times.
+ * Without it, an overloaded cluster would get each request several times.
  */
 
 const RETRIES_MAX = 100
-/** Thousands of such clients retry at the same time. */
+/** Lean clients get a smaller budget, because thousands of them retry at the same time. */
 const LEAN_RETRIES_MAX = 10
-const ANSWERS_PER_RETRY = 10
+const RESPONSES_PER_RETRY = 10
 
 export class RetryBudget {
   readonly #tokensMax: number
   #tokens: number
 
   constructor(isLean: boolean) {
-    this.#tokensMax = ANSWERS_PER_RETRY * (isLean ? LEAN_RETRIES_MAX : RETRIES_MAX)
+    this.#tokensMax = RESPONSES_PER_RETRY * (isLean ? LEAN_RETRIES_MAX : RETRIES_MAX)
     this.#tokens = this.#tokensMax
   }
 
-  answered(): void {
+  recordResponse(): void {
     this.#tokens = Math.min(this.#tokensMax, this.#tokens + 1)
   }
 
-  /** Pays for a retry. False: there is not enough left. */
+  /** Takes the tokens for one retry. Returns false if too few are left. */
   take(): boolean {
-    if (this.#tokens < ANSWERS_PER_RETRY) return false
-    this.#tokens -= ANSWERS_PER_RETRY
+    if (this.#tokens < RESPONSES_PER_RETRY) return false
+    this.#tokens -= RESPONSES_PER_RETRY
     return true
   }
 }

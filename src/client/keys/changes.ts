@@ -1,19 +1,17 @@
 /**
- * Transactions, the history with its authors, and taking a change back: muster's own.
- *
- * Owns: the shapes, the keys of a namespace in them, and the error that says which part of a transaction failed.
+ * Requests for transactions, the change history and reverts, with their types and `TxnError`. These need a muster server.
  */
 
 import { ApiError } from '../errors.ts'
-import { encodeJson } from '../transport/answer-json.ts'
-import type { Answer, Ask } from '../transport/carrier.ts'
 import { errorOf } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
-import { badAnswer, type ChangeJson, type EventJson } from './node.ts'
+import { encodeJson } from '../transport/json-body.ts'
+import type { Request, Response } from '../transport/transport.ts'
+import { badResponseError, type ChangeJson, type EventJson } from './node.ts'
 import type { Prefix } from './prefix.ts'
-import { encode } from './target.ts'
+import { encodeQuery } from './target.ts'
 
-/** What has to hold before the first change. Give at least one field beside `key`. */
+/** A condition that must hold before the first change. Set at least one field besides `key`. */
 export interface TxnCondition {
   readonly key: string
   readonly prevExist?: boolean | undefined
@@ -23,11 +21,11 @@ export interface TxnCondition {
   readonly unchangedSince?: number | undefined
 }
 
-/** What a PUT can do. */
+/** A write in a transaction, with the options of a PUT. */
 export interface TxnSet {
   readonly action: 'set'
   readonly key: string
-  /** Needed, except for a directory or a refresh. */
+  /** Required, except for a directory or a refresh. */
   readonly value?: string | undefined
   readonly dir?: boolean | undefined
   /** Seconds. */
@@ -38,7 +36,7 @@ export interface TxnSet {
   readonly prevValue?: string | undefined
 }
 
-/** What a DELETE can do. */
+/** A deletion in a transaction, with the options of a DELETE. */
 export interface TxnDelete {
   readonly action: 'delete'
   readonly key: string
@@ -65,11 +63,11 @@ export interface Committed {
 }
 
 export interface HistoryQuery {
-  /** Only events with a lower index: that of the last one of the page before. */
+  /** Return only events with a lower index. For paging, pass the index of the previous page's last event. */
   readonly before?: number | undefined
   /** 100 by default, and at most 10,000. */
   readonly limit?: number | undefined
-  /** With everything that was acknowledged before. */
+  /** Read linearizably. */
   readonly quorum?: boolean | undefined
 }
 
@@ -77,24 +75,24 @@ export interface HistoryPage {
   readonly index: number
   /** Newest first. */
   readonly events: readonly ChangeJson[]
-  /** There are older ones. */
+  /** Whether there are older events. */
   readonly more: boolean
 }
 
-/** What taking a change back would do to a key. */
+/** The change that a revert would make to one key. */
 export interface PlannedChange {
   readonly action: 'set' | 'delete'
   readonly key: string
   readonly dir?: boolean
   readonly value?: string
-  /** What the key holds now. */
+  /** The key's current value. */
   readonly prevValue?: string
 }
 
-/** A condition of a transaction does not hold, or a change of it cannot be made. Nothing was changed. */
+/** A condition or a change of a transaction failed. Nothing was changed. */
 export class TxnError extends ApiError {
   readonly part: 'condition' | 'change'
-  /** In `conditions` or `changes`, from 0. */
+  /** The zero-based position in `conditions` or `changes`. */
   readonly position: number
 
   constructor(error: ApiError, part: TxnError['part'], position: number) {
@@ -104,12 +102,12 @@ export class TxnError extends ApiError {
   }
 }
 
-type Call = Pick<Ask, 'signal' | 'timeoutMs' | 'attemptsMax' | 'endpoint'>
+type ChangeCallOptions = Pick<Request, 'signal' | 'timeoutMs' | 'attemptsMax' | 'endpoint'>
 
-export async function transact(http: Http, prefix: Prefix, txn: Txn, call: Call): Promise<Committed> {
-  const inFull = <T extends { readonly key: string }>(part: T): T => ({ ...part, key: prefix.full(part.key) })
-  const body = { ...txn, conditions: txn.conditions?.map(inFull), changes: txn.changes.map(inFull) }
-  return committedIn(await post(http, 'txn', body, call), prefix)
+export async function transact(http: Http, prefix: Prefix, txn: Txn, call: ChangeCallOptions): Promise<Committed> {
+  const withFullKey = <T extends { readonly key: string }>(part: T): T => ({ ...part, key: prefix.full(part.key) })
+  const body = { ...txn, conditions: txn.conditions?.map(withFullKey), changes: txn.changes.map(withFullKey) }
+  return parseCommitted(await post(http, 'txn', body, call), prefix)
 }
 
 export async function revert(
@@ -117,20 +115,20 @@ export async function revert(
   prefix: Prefix,
   index: number,
   note: string | undefined,
-  call: Call,
+  call: ChangeCallOptions,
 ): Promise<Committed> {
-  return committedIn(await post(http, 'revert', { index, note }, call), prefix)
+  return parseCommitted(await post(http, 'revert', { index, note }, call), prefix)
 }
 
 export async function planRevert(
   http: Http,
   prefix: Prefix,
   index: number,
-  call: Call,
+  call: ChangeCallOptions,
 ): Promise<readonly PlannedChange[]> {
-  const answer = await post(http, 'revert', { index, dryRun: true }, { ...call, repeatable: true })
-  const { changes } = bodyOf<{ readonly changes: readonly PlannedChange[] }>(answer)
-  return changes.map((change) => ({ ...change, key: prefix.own(change.key) }))
+  const response = await post(http, 'revert', { index, dryRun: true }, { ...call, repeatable: true })
+  const { changes } = bodyOf<{ readonly changes: readonly PlannedChange[] }>(response)
+  return changes.map((change) => ({ ...change, key: prefix.relative(change.key) }))
 }
 
 export async function readHistory(
@@ -138,39 +136,44 @@ export async function readHistory(
   prefix: Prefix,
   path: string,
   query: HistoryQuery,
-  call: Call,
+  call: ChangeCallOptions,
 ): Promise<HistoryPage> {
   const { before, limit, quorum } = query
-  const target = `/muster/v1/history?${encode({ key: prefix.full(path), before, limit, quorum })}`
-  const page = bodyOf<HistoryPage>(await http.ask({ ...call, method: 'GET', target }))
+  const target = `/muster/v1/history?${encodeQuery({ key: prefix.full(path), before, limit, quorum })}`
+  const page = bodyOf<HistoryPage>(await http.request({ ...call, method: 'GET', target }))
   return { ...page, events: page.events.map((event) => prefix.change(event)) }
 }
 
-function post(http: Http, name: string, body: object, call: Call & Pick<Ask, 'repeatable'>): Promise<Answer> {
-  return http.ask({ ...call, method: 'POST', target: `/muster/v1/${name}`, ...encodeJson(body) })
+function post(
+  http: Http,
+  name: string,
+  body: object,
+  call: ChangeCallOptions & Pick<Request, 'repeatable'>,
+): Promise<Response> {
+  return http.request({ ...call, method: 'POST', target: `/muster/v1/${name}`, ...encodeJson(body) })
 }
 
-function committedIn(answer: Answer, prefix: Prefix): Committed {
-  const { index, events } = bodyOf<Committed>(answer)
+function parseCommitted(response: Response, prefix: Prefix): Committed {
+  const { index, events } = bodyOf<Committed>(response)
   return { index, events: events.map((event) => prefix.event(event)) }
 }
 
-function bodyOf<Body>(answer: Answer): Body {
-  const body = parsed(answer.text)
-  if (answer.status === 200) {
+function bodyOf<Body>(response: Response): Body {
+  const body = tryParseJson(response.text)
+  if (response.status === 200) {
     if (typeof body?.['index'] === 'number') return body as Body
-    throw badAnswer(`not what muster sends: ${answer.text.slice(0, 100)}`, undefined, answer.reads)
+    throw badResponseError(`not what muster sends: ${response.text.slice(0, 100)}`, undefined, response.reads)
   }
-  const error = errorOf(answer)
+  const error = errorOf(response)
   if (error.code === 0 && error.status === 404) {
-    throw new ApiError(404, 0, `${answer.endpoint} has no transactions and no history; these need muster`, '', 0)
+    throw new ApiError(404, 0, `${response.endpoint} has no transactions and no history; these need muster`, '', 0)
   }
   const position = body?.['position']
   if (typeof position !== 'number' || !error.definite) throw error
   throw new TxnError(error, body?.['condition'] === undefined ? 'change' : 'condition', position)
 }
 
-function parsed(text: string): Readonly<Record<string, unknown>> | undefined {
+function tryParseJson(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
     return JSON.parse(text) ?? undefined
   } catch {

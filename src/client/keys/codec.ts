@@ -1,23 +1,21 @@
 /**
- * Values that are more than text.
- *
- * Owns: the two codecs that nearly everybody needs. Leaves to others: when they are used (keys).
+ * Codecs that convert between typed values and stored text, with built-in ones for text and JSON.
  */
 import { ClientError } from '../errors.ts'
 
-/** How values of one type are written and read. What it throws becomes `MUSTER_CLIENT_BAD_VALUE`. */
+/** Encodes and decodes values of one type. Its errors become `MUSTER_CLIENT_BAD_VALUE`. */
 export interface Codec<T> {
   encode(value: T): string
   decode(text: string): T
 }
 
-/** Text as it is. */
+/** Leaves text unchanged. */
 export const textCodec: Codec<string> = { encode: (value) => value, decode: (text) => text }
 
 /**
- * JSON.
- * @param schema makes the type out of what was parsed, or throws: the `parse` of a schema library, or a function of your own.
- *   Without one the type is believed.
+ * A codec for JSON.
+ * @param schema Validates the parsed value and returns it, or throws, like the `parse` function of a schema library. Without it the type is
+ * not checked.
  */
 export function jsonCodec<T = unknown>(schema?: (value: unknown) => T): Codec<T> {
   return {
@@ -33,28 +31,28 @@ export function jsonCodec<T = unknown>(schema?: (value: unknown) => T): Codec<T>
   }
 }
 
-/** The text of a value. @throws ClientError `MUSTER_CLIENT_BAD_VALUE`. */
+/** Encodes a value. @throws ClientError `MUSTER_CLIENT_BAD_VALUE`. */
 export function encodeWith<T>(codec: Codec<T> | undefined, path: string, value: T): string {
   if (codec === undefined) return String(value)
   try {
     return codec.encode(value)
   } catch (error) {
-    throw badValue(`the value for ${path} cannot be written`, error)
+    throw badValueError(`the value for ${path} cannot be written`, error)
   }
 }
 
-/** The value of a text. @throws ClientError `MUSTER_CLIENT_BAD_VALUE`. */
+/** Decodes a value. @throws ClientError `MUSTER_CLIENT_BAD_VALUE`. */
 export function decodeWith<T>(codec: Codec<T> | undefined, path: string, text: string): T {
-  // Without a codec T is text: the overloads of whoever calls this see to it.
+  // Without a codec, the callers' overloads guarantee that T is string.
   if (codec === undefined) return text as T
   try {
     return codec.decode(text)
   } catch (error) {
-    throw badValue(`the value of ${path} is not what was expected`, error)
+    throw badValueError(`the value of ${path} is not what was expected`, error)
   }
 }
 
-function badValue(what: string, cause: unknown): ClientError {
+function badValueError(what: string, cause: unknown): ClientError {
   const why = cause instanceof Error ? cause.message : String(cause)
   return new ClientError('MUSTER_CLIENT_BAD_VALUE', `${what}: ${why}`, { definite: true, retriable: false, cause })
 }

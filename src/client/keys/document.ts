@@ -1,7 +1,8 @@
 /**
- * What the store holds of a document, read with no more rights than those on its directory.
+ * Reads the keys of a document that `muster apply` wrote, needing only the permissions on its directory.
  *
- * Owns: the listing, finding the shapes, the hidden keys that they name, and that all of it is of one moment.
+ * It lists the directory, then reads the shapes (hidden keys that record lists, order and types) and the hidden keys that they name. It
+ * retries until all reads are consistent.
  */
 
 import pMap from 'p-map'
@@ -11,16 +12,16 @@ import { type DocumentValue, jsonOf, valueOfDocument } from '../../document/json
 import { type DocumentNode, isWithin, parentOf, selfAndAncestors, walk } from '../../document/node.ts'
 import { decodeShape, hiddenPaths, type Shapes, shapeKey } from '../../document/shape.ts'
 import { ApiError, ClientError } from '../errors.ts'
-import { type NodeJson, treeTooLarge } from './node.ts'
+import { type NodeJson, treeTooLargeError } from './node.ts'
 
-const READS_AT_ONCE = 16
-/** A reading begins again when a transaction came between its requests. */
+const READ_CONCURRENCY = 16
+/** The read starts again if a transaction happened between its requests. */
 const ATTEMPTS_MAX = 10
 
-/** What `Keys.document` gives. */
+/** The result of `Keys.document`. */
 export interface FoundDocument<T = DocumentValue> {
   readonly value: T
-  /** The same as text. It also keeps the digits of each number, and the order of names that are numbers. */
+  /** The value as JSON text. It also preserves the digits of each number, and the order of numeric field names. */
   readonly json: string
   readonly index: number
 }
@@ -32,42 +33,46 @@ export interface KeyReader {
   ): Promise<{ readonly node: NodeJson; readonly index: number }>
 }
 
-export interface StoredKey {
-  /** Undefined: a directory. */
+export interface StoredDocumentKey {
+  /** Undefined for a directory. */
   readonly value: string | undefined
-  /** It has a TTL, or lies in a directory that has one. */
+  /** Whether the key, or a directory that contains it, has a TTL. */
   readonly expires: boolean
 }
 
-export interface Stored {
-  /** Everything up to this store index is in it. */
+export interface StoredDocument {
+  /** The store index of the listing. */
   readonly index: number
-  /** What a listing shows. Undefined: nothing is there. */
+  /** The root node of the listing. Undefined if the path does not exist. */
   readonly top: NodeJson | undefined
-  /** By path, without the prefix itself. Each directory comes before what is in it. */
-  readonly keys: ReadonlyMap<string, StoredKey>
-  /** Those above the prefix too. */
+  /** The keys by path, excluding the prefix itself. A directory comes before its contents. */
+  readonly keys: ReadonlyMap<string, StoredDocumentKey>
+  /** The shapes by directory, including those of the prefix's ancestors. */
   readonly shapes: Shapes
   /** The `modifiedIndex` of each shape, by its directory. */
   readonly shapeIndexes: ReadonlyMap<string, number>
 }
 
-export interface ReadingOptions {
-  /** Hidden paths to ask for, beside those that the shapes name. */
+export interface DocumentReadOptions {
+  /** Hidden paths to read in addition to those that the shapes name. */
   readonly hidden?: readonly string[]
-  /** Whether a directory below the prefix is asked for a shape of its own. By default those are that no shape describes. */
+  /** Whether to read the shape key of a directory below the prefix. By default it is read unless another shape describes the directory. */
   readonly mayHaveShape?: (directory: string) => boolean
-  /** By default only the size of an answer limits them. */
+  /** The most keys to read. By default only the response size limits them. */
   readonly keysMax?: number
 }
 
 /** @throws ClientError */
-export async function readStored(client: KeyReader, prefix: string, options: ReadingOptions = {}): Promise<Stored> {
+export async function readStoredDocument(
+  client: KeyReader,
+  prefix: string,
+  options: DocumentReadOptions = {},
+): Promise<StoredDocument> {
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
-    const reading = new Reading(client, prefix, options)
-    await reading.read()
-    // A key that is gone has no index that says since when. The second time it is believed.
-    if (!reading.isTorn && (attempt > 1 || !reading.lacksKey)) return reading
+    const documentRead = new DocumentRead(client, prefix, options)
+    await documentRead.read()
+    // A missing key has no index to show when it was deleted, so it may indicate a torn read. Retry once, then accept it.
+    if (!documentRead.isTorn && (attempt > 1 || !documentRead.lacksKey)) return documentRead
   }
   throw new ClientError('MUSTER_CLIENT_ANSWER_CUT', `${prefix} kept changing while it was read; try again`, {
     definite: true,
@@ -75,35 +80,35 @@ export async function readStored(client: KeyReader, prefix: string, options: Rea
   })
 }
 
-/** Keys with a TTL belong to the programs that renew them, and to no document. */
-export function documentOf(prefix: string, { top, keys, shapes }: Stored): DocumentNode {
-  const lasting = [...keys].flatMap(([key, { value, expires }]) => (expires ? [] : [[key, value] as const]))
-  return assemble(prefix, new Map([[prefix, top?.value], ...lasting]), shapes)
+/** Assembles the document. Keys with a TTL are left out, because they belong to the programs that renew them. */
+export function documentOf(prefix: string, { top, keys, shapes }: StoredDocument): DocumentNode {
+  const permanent = [...keys].flatMap(([key, { value, expires }]) => (expires ? [] : [[key, value] as const]))
+  return assemble(prefix, new Map([[prefix, top?.value], ...permanent]), shapes)
 }
 
 /** See `Keys.document`. */
 export async function readDocument<T>(client: KeyReader, path: string): Promise<FoundDocument<T>> {
-  const stored = await readStored(client, path)
+  const stored = await readStoredDocument(client, path)
   if (stored.top === undefined) throw new ApiError(404, ErrorCode.keyNotFound, 'Key not found', path, stored.index)
   const document = documentOf(path, stored)
   return { value: valueOfDocument(document) as T, json: jsonOf(document), index: stored.index }
 }
 
-class Reading implements Stored {
+class DocumentRead implements StoredDocument {
   index = 0
   top: NodeJson | undefined
-  readonly keys = new Map<string, StoredKey>()
+  readonly keys = new Map<string, StoredDocumentKey>()
   readonly shapes = new Map<string, DocumentNode>()
   readonly shapeIndexes = new Map<string, number>()
-  /** A later request has seen a later change than the listing. */
+  /** A later request returned a change that is newer than the listing. */
   isTorn = false
   lacksKey = false
   readonly #client: KeyReader
   readonly #prefix: string
-  readonly #options: ReadingOptions
+  readonly #options: DocumentReadOptions
   readonly #described = new Set<string>()
 
-  constructor(client: KeyReader, prefix: string, options: ReadingOptions) {
+  constructor(client: KeyReader, prefix: string, options: DocumentReadOptions) {
     this.#client = client
     this.#prefix = prefix
     this.#options = options
@@ -112,8 +117,8 @@ class Reading implements Stored {
   async read(): Promise<void> {
     const prefix = this.#prefix
     const { hidden = [], mayHaveShape = (path) => !this.#described.has(path) } = this.#options
-    // With a slash at the end, which a role for `/app/*` covers as well as one for `/app*`.
-    const { node, index } = await this.#ask(prefix === '/' ? prefix : `${prefix}/`)
+    // Add a trailing slash, so that a permission on `/app/*` covers the read as well as one on `/app*`.
+    const { node, index } = await this.#fetch(prefix === '/' ? prefix : `${prefix}/`)
     this.index = index
     this.top = node
     for (const child of node?.nodes ?? []) this.#collect(child)
@@ -126,16 +131,16 @@ class Reading implements Stored {
       await this.#readShapes(level.filter(mayHaveShape))
     const named = new Set([...this.shapes].flatMap(([directory, shape]) => [...hiddenPaths(shape, directory)]))
     const paths = [...new Set([...named, ...hidden])].filter((path) => path !== prefix && isWithin(prefix, path))
-    for (const [path, found] of await this.#askAll(paths.sort())) {
+    for (const [path, found] of await this.#fetchAll(paths.sort())) {
       if (found !== undefined) this.#collect(found)
       else if (named.has(path)) this.lacksKey = true
     }
   }
 
   async #readShapes(directories: readonly string[]): Promise<void> {
-    for (const [key, node] of await this.#askAll(directories.map(shapeKey))) {
+    for (const [key, node] of await this.#fetchAll(directories.map(shapeKey))) {
       if (node === undefined) continue
-      this.#note(node)
+      this.#detectTornRead(node)
       this.shapeIndexes.set(parentOf(key), node.modifiedIndex ?? 0)
       const shape = decodeShape(node.value)
       if (shape === undefined) continue
@@ -144,19 +149,19 @@ class Reading implements Stored {
     }
   }
 
-  /** In the order of the paths. */
-  async #askAll(paths: readonly string[]): Promise<ReadonlyMap<string, NodeJson | undefined>> {
-    const read = async (path: string) => [path, (await this.#ask(path)).node] as const
-    return new Map(await pMap(paths, read, { concurrency: READS_AT_ONCE }))
+  /** The result is in the order of `paths`. */
+  async #fetchAll(paths: readonly string[]): Promise<ReadonlyMap<string, NodeJson | undefined>> {
+    const read = async (path: string) => [path, (await this.#fetch(path)).node] as const
+    return new Map(await pMap(paths, read, { concurrency: READ_CONCURRENCY }))
   }
 
-  async #ask(path: string): Promise<{ readonly node?: NodeJson; readonly index: number }> {
+  async #fetch(path: string): Promise<{ readonly node?: NodeJson; readonly index: number }> {
     try {
       return await this.#client.get(path, { recursive: true, quorum: true })
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
-      const isBeyondRights = (error.status === 401 || error.status === 403) && !isWithin(this.#prefix, path)
-      if (isBeyondRights || error.code === ErrorCode.keyNotFound || error.code === ErrorCode.notDirectory)
+      const isForbiddenOutside = (error.status === 401 || error.status === 403) && !isWithin(this.#prefix, path)
+      if (isForbiddenOutside || error.code === ErrorCode.keyNotFound || error.code === ErrorCode.notDirectory)
         return { index: error.index }
       throw error
     }
@@ -165,14 +170,14 @@ class Reading implements Stored {
   #collect(node: NodeJson): void {
     const { key = '/', dir, value = '', expiration, nodes = [] } = node
     const expires = expiration !== undefined || this.keys.get(parentOf(key))?.expires === true
-    if (!expires && key.includes('/_', this.#prefix.length - 1)) this.#note(node)
+    if (!expires && key.includes('/_', this.#prefix.length - 1)) this.#detectTornRead(node)
     this.keys.set(key, { value: dir === true ? undefined : value, expires })
     const { keysMax = Number.POSITIVE_INFINITY } = this.#options
-    if (this.keys.size > keysMax) throw treeTooLarge(this.#prefix, `${keysMax} keys`)
+    if (this.keys.size > keysMax) throw treeTooLargeError(this.#prefix, `${keysMax} keys`)
     for (const child of nodes) this.#collect(child)
   }
 
-  #note({ modifiedIndex = 0 }: NodeJson): void {
+  #detectTornRead({ modifiedIndex = 0 }: NodeJson): void {
     if (modifiedIndex > this.index) this.isTorn = true
   }
 }

@@ -1,39 +1,39 @@
-/** What the calls of `keys.ts` take and give. Types only. */
+/** The option and result types of the methods in `keys.ts`. */
 import type { Codec } from './codec.ts'
 import type { EventJson } from './node.ts'
 
 export interface CallOptions {
-  /** Ends the call; it rejects with the signal's reason. */
+  /** Aborts the call, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined
-  /** Instead of the client's, milliseconds. */
+  /** Overrides the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined
-  /** Instead of the client's `retry.attemptsMax`. */
+  /** Overrides the client's `retry.attemptsMax`. */
   readonly attemptsMax?: number | undefined
-  /** Ask this server and no other. */
+  /** Send the request only to this server. */
   readonly endpoint?: string | undefined
 }
 
 export interface GetOptions extends CallOptions {
   /** Read linearizably. */
   readonly quorum?: boolean
-  /** With all that is below, not only the direct children. The answer is held whole: `list` is for many. */
+  /** Include all descendants. The whole response is held in memory, so use `list` for large trees. */
   readonly recursive?: boolean
-  /** Children in the order of their keys. */
+  /** Sort children by key. */
   readonly sorted?: boolean
 }
 
 export interface WriteOptions extends CallOptions {
-  /** Seconds, a whole number; undefined: permanent. Every write replaces the TTL. */
+  /** Whole seconds, or undefined for a permanent key. Every write replaces the TTL. */
   readonly ttl?: number | undefined
-  /** Leave the nodes out of the answer: `node` is then empty. muster and etcd 3.1 and later; others send all the same. */
+  /** Omit the nodes from the response, so that `node` is empty. etcd before 3.1 ignores this. */
   readonly brief?: boolean
 }
 
-/** What must hold for a comparing call. At least one. */
+/** The condition of a compare-and-swap or compare-and-delete. Set at least one field. */
 export interface Condition {
-  /** The `modifiedIndex` that the key must have; from 1 on. */
+  /** The `modifiedIndex` that the key must have. At least 1. */
   readonly prevIndex?: number | undefined
-  /** The value that it must have. Not empty: the API cannot compare with an empty value. */
+  /** The value that the key must have. It must not be empty, since the API cannot compare with an empty value. */
   readonly prevValue?: string | undefined
 }
 
@@ -43,34 +43,34 @@ export interface RefreshOptions extends CallOptions, Condition {
 }
 
 export interface DeleteOptions extends CallOptions {
-  /** Allow an empty directory. */
+  /** Allow deleting an empty directory. */
   readonly dir?: boolean
-  /** With all that is below. */
+  /** Delete a directory with all its contents. */
   readonly recursive?: boolean
 }
 
-/** For values that are more than text. */
+/** The option for values that are not plain text. */
 export interface Decoding<T> {
   readonly codec: Codec<T>
 }
 
-/** What a call found or did. */
+/** The result of a read or write. */
 export interface Found<T = string> extends EventJson {
-  /** The value of `node`, decoded; of a write, what was written. Undefined: a directory, or a value left out. */
+  /** The decoded value of `node`, or the value that was written. Undefined for a directory, or if the value was omitted. */
   readonly value: T | undefined
-  /** Store index at which the server answered. Of a write: the one it made. Watch from the next one on. */
+  /** The store index of the response. For a write it is the index of that write. Start a watch at the next index. */
   readonly index: number
   readonly raftIndex: number
   readonly raftTerm: number
-  /** Empty when the server does not tell. */
+  /** Empty if the server does not report it. */
   readonly clusterId: string
   /** Status 201: the key is new. */
   readonly created: boolean
-  /** The member said that its data may be old, and no fresh one was found. */
+  /** The member marked its data as possibly stale, and no fresh member was found. */
   readonly stale?: true
 }
 
 export interface ListOptions extends CallOptions {
-  /** Also what is hidden. muster only, and root only where authentication is enabled. */
+  /** Include hidden keys. muster only. With authentication enabled it needs root or the role `muster:backup`. */
   readonly hidden?: boolean
 }

@@ -1,21 +1,18 @@
 /**
- * Keys: reading, writing, comparing, listing, watching.
+ * `Keys`, the client's API for reading, writing, listing and watching keys.
  *
- * Owns: one method per thing that can be asked of a key, its path and its parameters. Leaves to others: connections and
- * fail-over (http), large listings (listing-parser), watches that resume (watch), views that follow (follow).
- *
- * Names are etcdctl's and the API's; `create` is the API's creation in order.
+ * Method names follow etcdctl and the v2 API. `create` makes an in-order key.
  */
 import { ErrorCode } from '../../api.ts'
 import type { DocumentValue } from '../../document/json.ts'
 import { ApiError } from '../errors.ts'
-import type { Answer } from '../transport/carrier.ts'
 import { errorOf } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
+import type { Response } from '../transport/transport.ts'
 import { type FollowOptions, followTree, type View } from '../watch/follow.ts'
 import type { Position } from '../watch/history.ts'
-import { type Polled, type PollOptions, pollOnce } from '../watch/poll.ts'
-import { cleaned, type Watched, type WatchOptions, watchKey } from '../watch/watch.ts'
+import { type PollOptions, type PollResult, pollOnce } from '../watch/poll.ts'
+import { normalizeKeyPath, type Watched, type WatchOptions, watchKey } from '../watch/watch.ts'
 import {
   type Committed,
   type HistoryPage,
@@ -41,13 +38,13 @@ import type {
   WriteOptions,
 } from './key-options.ts'
 import type { ListedNode } from './listing-parser.ts'
-import { type Listing, nodesOf } from './listing-stream.ts'
+import { type Listing, streamNodes } from './listing-stream.ts'
 import { type EventJson, parseEvent } from './node.ts'
 import { Prefix } from './prefix.ts'
 import { type Renewed, renew } from './renew.ts'
-import { encode, encodeForm, keyTarget, type Parameters } from './target.ts'
+import { encodeForm, encodeQuery, keyTarget, type QueryParams } from './target.ts'
 
-/** A server prepares a listing of a million keys for so long before it sends a byte. Milliseconds. */
+/** A server can take this long to prepare a listing of a million keys before it sends the first byte. */
 const LISTING_TIMEOUT_MS = 180_000
 
 /** Keys of one cluster, or those of a namespace in it. */
@@ -55,44 +52,44 @@ export class Keys {
   readonly #http: Http
   readonly #prefix: Prefix
 
-  /** Users call `new MusterClient` and `namespace`. */
+  /** Internal. Use `new MusterClient` or `namespace` instead. */
   constructor(http: Http, prefix: Prefix) {
     this.#http = http
     this.#prefix = prefix
   }
 
-  /** The directory that is `/` here; empty for the whole tree. */
+  /** The directory of this namespace. Empty for the whole tree. */
   get prefix(): string {
     return this.#prefix.text
   }
 
   /** Aborted when the client is closed. */
   get closed(): AbortSignal {
-    return this.#http.over
+    return this.#http.closed
   }
 
   /**
-   * The same calls below a directory: paths go in and come out without it. Errors' `reason` still names whole keys. It lives
-   * as long as the client.
-   * @throws RangeError on names of dots.
+   * Returns a `Keys` whose paths, in arguments and results, are relative to a directory. The `reason` of errors still has full keys. It is
+   * valid for as long as the client is open.
+   * @throws RangeError if the prefix has a `.` or `..` segment.
    */
   namespace(prefix: string): Keys {
     return new Keys(this.#http, this.#prefix.below(prefix))
   }
 
-  /** Reads one key, or a directory with its direct children. @throws ApiError 100 when there is none; ClientError. */
+  /** Reads a key, or a directory with its direct children. @throws ApiError 100 if it does not exist; ClientError. */
   get(path: string, options?: GetOptions): Promise<Found>
   get<T>(path: string, options: GetOptions & Decoding<T>): Promise<Found<T>>
   async get<T>(path: string, options: GetOptions & Partial<Decoding<T>> = {}): Promise<Found<T>> {
     const { quorum, recursive, sorted, codec } = options
     const target = keyTarget(this.#prefix.full(path), { quorum, recursive, sorted })
-    const answer = await this.#http.ask({ ...callOf(options), method: 'GET', target })
-    const event = this.#eventOf(answer)
+    const response = await this.#http.request({ ...callOptionsOf(options), method: 'GET', target })
+    const event = this.#eventOf(response)
     const { value } = event.node
-    return foundIn(answer, event, value === undefined ? undefined : decodeWith(codec, path, value))
+    return toFound(response, event, value === undefined ? undefined : decodeWith(codec, path, value))
   }
 
-  /** Writes a value, whatever was there; parents are created. @throws ApiError 102 on a directory; ClientError. */
+  /** Writes a value unconditionally, and creates missing parent directories. @throws ApiError 102 on a directory; ClientError. */
   set(path: string, value: string, options?: WriteOptions): Promise<Found>
   set<T>(path: string, value: T, options: WriteOptions & Decoding<T>): Promise<Found<T>>
   set<T>(path: string, value: T, options: WriteOptions & Partial<Decoding<T>> = {}): Promise<Found<T>> {
@@ -100,9 +97,9 @@ export class Keys {
   }
 
   /**
-   * Adds a value under a name that the server gives: a number of 20 digits, larger than those before. `node.key` tells it.
-   * Never sent twice: after an error that is not `definite` look for your value before you call again.
-   * @throws ApiError 104 when the path is a value; ClientError.
+   * Creates an in-order key in a directory. The server names it with an increasing 20-digit number, which is in `node.key`. It is not
+   * retried after a lost response: if an error is not `definite`, check for your value before you call again.
+   * @throws ApiError 104 if the path is not a directory; ClientError.
    */
   create(path: string, value: string, options?: WriteOptions): Promise<Found>
   create<T>(path: string, value: T, options: WriteOptions & Decoding<T>): Promise<Found<T>>
@@ -111,8 +108,8 @@ export class Keys {
   }
 
   /**
-   * Writes a value where nothing is. May be sent twice: error 105 that is not `definite` may stand for one's own first write.
-   * @throws ApiError 105 when something is; ClientError.
+   * Writes a value if the key does not exist. It may be retried, so an error 105 that is not `definite` may be caused by the first attempt.
+   * @throws ApiError 105 if the key exists; ClientError.
    */
   add(path: string, value: string, options?: WriteOptions): Promise<Found>
   add<T>(path: string, value: T, options: WriteOptions & Decoding<T>): Promise<Found<T>>
@@ -120,7 +117,7 @@ export class Keys {
     return this.#write('PUT', path, value, options, { prevExist: false }, true)
   }
 
-  /** Writes a value over another. @throws ApiError 100 when there is none; ClientError. */
+  /** Writes a value if the key exists. @throws ApiError 100 if it does not; ClientError. */
   update(path: string, value: string, options?: WriteOptions): Promise<Found>
   update<T>(path: string, value: T, options: WriteOptions & Decoding<T>): Promise<Found<T>>
   update<T>(path: string, value: T, options: WriteOptions & Partial<Decoding<T>> = {}): Promise<Found<T>> {
@@ -128,8 +125,8 @@ export class Keys {
   }
 
   /**
-   * Writes a value if the condition holds. May be sent twice: error 101 that is not `definite` may stand for one's own first.
-   * @throws ApiError 101 when it does not hold, 100 when nothing is there; RangeError without a condition; ClientError.
+   * Compare and swap. It may be retried, so an error 101 that is not `definite` may be caused by the first attempt.
+   * @throws ApiError 101 if the condition fails, 100 if the key does not exist; RangeError without a condition; ClientError.
    */
   cas(path: string, value: string, options: Condition & WriteOptions): Promise<Found>
   cas<T>(path: string, value: T, options: Condition & WriteOptions & Decoding<T>): Promise<Found<T>>
@@ -137,15 +134,15 @@ export class Keys {
     return this.#write('PUT', path, value, options, conditionOf(options, true), true)
   }
 
-  /** Removes a key if the condition holds; else as `cas`. @throws ApiError 101, 100, 102; RangeError; ClientError. */
+  /** Compare and delete. It may be retried like `cas`. @throws ApiError 101, 100, 102; RangeError; ClientError. */
   async cad(path: string, options: Condition & CallOptions): Promise<Found> {
     const target = keyTarget(this.#prefix.full(path), conditionOf(options, true))
-    const answer = await this.#http.ask({ ...callOf(options), method: 'DELETE', target, repeatable: true })
-    return foundIn<string>(answer, this.#eventOf(answer), undefined)
+    const response = await this.#http.request({ ...callOptionsOf(options), method: 'DELETE', target, repeatable: true })
+    return toFound<string>(response, this.#eventOf(response), undefined)
   }
 
   /**
-   * Gives a key or directory another TTL, if the condition holds where one is given; wakes no watcher. etcd 2.3 and later.
+   * Sets a new TTL on a key or directory without waking watchers, with an optional condition. Needs muster, or etcd 2.3 or later.
    * @throws ApiError 100; ClientError.
    */
   async refresh(path: string, options: RefreshOptions): Promise<Found> {
@@ -156,27 +153,27 @@ export class Keys {
   }
 
   /**
-   * Begins the TTLs of up to 10,000 keys anew, with one request; wakes no watcher. Not on etcd.
-   * @throws ApiError with status 404 on other servers, and 409 while a member is older; ClientError.
+   * Resets the TTLs of up to 10,000 keys with one request, without waking watchers. muster only.
+   * @throws ApiError with status 404 on other servers, and 409 while a member runs an older version; ClientError.
    */
   renew(paths: readonly string[], options: CallOptions & { readonly ttl: number }): Promise<Renewed> {
-    return renew(this.#http, this.#prefix, paths, options.ttl, callOf(options))
+    return renew(this.#http, this.#prefix, paths, options.ttl, callOptionsOf(options))
   }
 
-  /** Removes a key. @throws ApiError 100 when there is none, 102 and 108 on directories; ClientError. */
+  /** Deletes a key. @throws ApiError 100 if it does not exist, 102 and 108 on directories; ClientError. */
   async delete(path: string, options: DeleteOptions = {}): Promise<Found> {
     const target = keyTarget(this.#prefix.full(path), { dir: options.dir, recursive: options.recursive })
-    const answer = await this.#http.ask({ ...callOf(options), method: 'DELETE', target })
-    return foundIn<string>(answer, this.#eventOf(answer), undefined)
+    const response = await this.#http.request({ ...callOptionsOf(options), method: 'DELETE', target })
+    return toFound<string>(response, this.#eventOf(response), undefined)
   }
 
-  /** Makes a directory where nothing is. @throws ApiError 105 when something is; ClientError. */
+  /** Creates a directory. @throws ApiError 105 if the path exists; ClientError. */
   mkdir(path: string, options: WriteOptions = {}): Promise<Found> {
     const form = encodeForm({ dir: true, prevExist: false, ttl: options.ttl })
     return this.#send('PUT', path, form, options, true)
   }
 
-  /** Makes a directory; a value in its place is replaced. @throws ApiError 102 when it is one already; ClientError. */
+  /** Creates a directory, replacing any value at the path. @throws ApiError 102 if it is already a directory; ClientError. */
   setDir(path: string, options: WriteOptions = {}): Promise<Found> {
     return this.#send('PUT', path, encodeForm({ dir: true, ttl: options.ttl }), options, false)
   }
@@ -186,107 +183,114 @@ export class Keys {
     return this.#send('PUT', path, encodeForm({ dir: true, prevExist: true, ttl: options.ttl }), options, false)
   }
 
-  /** A directory with a name that the server gives, as `create`. @throws as `create`. */
+  /** Creates an in-order directory that the server names. @throws as `create`. */
   createDir(path: string, options: WriteOptions = {}): Promise<Found> {
     return this.#send('POST', path, encodeForm({ dir: true, ttl: options.ttl }), options, false)
   }
 
-  /** A whole subtree as it arrives. @throws ApiError 100; ApiError 404 with code 0 for `hidden` on another server; ClientError. */
+  /** Streams a whole subtree. @throws ApiError 100; ApiError 404 with code 0 for `hidden` on etcd; ClientError. */
   async list(path: string, options: ListOptions = {}): Promise<Listing> {
     const full = this.#prefix.full(path)
     const target =
-      options.hidden === true ? `/muster/v1/export?${encode({ path: full })}` : keyTarget(full, { recursive: true })
+      options.hidden === true
+        ? `/muster/v1/export?${encodeQuery({ path: full })}`
+        : keyTarget(full, { recursive: true })
     const timeoutMs = options.timeoutMs ?? LISTING_TIMEOUT_MS
-    const open = await this.#http.open({ ...callOf(options), method: 'GET', target, timeoutMs })
+    const open = await this.#http.open({ ...callOptionsOf(options), method: 'GET', target, timeoutMs })
     return {
       index: open.index,
       clusterId: open.clusterId,
       ...(open.isStale && { stale: true }),
-      nodes: nodesOf(open, this.#prefix, this.#http, options.signal),
+      nodes: streamNodes(open, this.#prefix, this.#http, options.signal),
     }
   }
 
-  /** One node without what it holds, however much that is; undefined when nothing is there. @throws ApiError; ClientError. */
+  /** Reads one node without its children, however many it has. Undefined if it does not exist. @throws ApiError; ClientError. */
   async peek(path: string, options: CallOptions = {}): Promise<ListedNode | undefined> {
     try {
       const target = keyTarget(this.#prefix.full(path), {})
-      const open = await this.#http.open({ ...callOf(options), method: 'GET', target })
-      for await (const [node] of nodesOf(open, this.#prefix, this.#http, options.signal)) return node
+      const open = await this.#http.open({ ...callOptionsOf(options), method: 'GET', target })
+      for await (const [node] of streamNodes(open, this.#prefix, this.#http, options.signal)) return node
     } catch (error) {
-      if (!isNothingThere(error)) throw error
+      if (!isNotFoundError(error)) throw error
     }
     return undefined
   }
 
-  /** The store index now, and the cluster; asks for a key that nobody has. */
+  /** Returns the current store index and the cluster id, by reading a key that does not exist. */
   async position(options: CallOptions = {}): Promise<Position> {
     const target = keyTarget(this.#prefix.full('/_muster_position'), {})
-    const answer = await this.#http.ask({ ...callOf(options), method: 'GET', target })
-    const { status, index, clusterId } = answer
-    if (status !== 200 && status !== 404) throw errorOf(answer)
+    const response = await this.#http.request({ ...callOptionsOf(options), method: 'GET', target })
+    const { status, index, clusterId } = response
+    if (status !== 200 && status !== 404) throw errorOf(response)
     return { index, clusterId }
   }
 
-  /** Waits for one event at most; the building block of watches. @throws ApiError 401 when the history is gone; ClientError. */
-  async poll(path: string, options: PollOptions): Promise<Polled> {
+  /** One long poll for at most one event. @throws ApiError with code 401 if the history no longer has the index; ClientError. */
+  async poll(path: string, options: PollOptions): Promise<PollResult> {
     const polled = await pollOnce(this.#http, this.#prefix.full(path), options)
     return polled.event === undefined ? polled : { ...polled, event: this.#prefix.event(polled.event) }
   }
 
   /**
-   * What happens to a key, or below it, from an index on; each event once, in order. Goes on over broken connections and failing
-   * servers, for ever; ends when the signal aborts or the client is closed. The next event is asked for when you ask for it, so a
-   * slow reader costs nobody anything. Where the history is gone it yields `resync`, and goes on from then: read everything again.
-   * @throws ApiError that asking again will not change; ClientError likewise.
+   * Yields each event of a key or subtree once, in order. It survives broken connections and failovers, and ends when the signal aborts or
+   * the client is closed. Events are fetched on demand, so a slow reader causes no buffering. If events were lost, it yields `resync` and
+   * continues from there, and the caller should read everything again.
+   * @throws ApiError or ClientError if a retry would not help.
    */
   watch(path: string, options: WatchOptions = {}): AsyncGenerator<Watched, void, void> {
     return watchKey(this.#http, this.#prefix, path, options)
   }
 
   /**
-   * What is at a path and below it, as a whole, now and after each change; nothing there is an empty view. Reads once, then
-   * applies events; reads again where the history was lost. Ends as `watch` does. Hidden keys are left out, and so is a directory
-   * that came into being for one: no event tells of it.
-   * @throws ClientError `MUSTER_CLIENT_ANSWER_TOO_LARGE` when there is more than the bounds; as `watch`.
+   * Yields a view of a subtree, now and after each change. A missing path gives an empty view. It reads once and then applies events, and
+   * reads again if events were lost. It ends like `watch`. Hidden keys are left out, and so is a directory that was created only for a
+   * hidden key, since there is no event for it.
+   * @throws ClientError `MUSTER_CLIENT_ANSWER_TOO_LARGE` if the subtree exceeds the limits; otherwise as `watch`.
    */
   follow(path: string, options: FollowOptions = {}): AsyncGenerator<View, void, void> {
     return followTree(this.#http, this.#prefix, path, options)
   }
 
   /**
-   * Makes all changes or none, if the conditions hold. muster only. Never sent twice: after an error that is not `definite`, read.
-   * @throws TxnError when a condition or a change fails; ApiError; ClientError.
+   * Applies all changes atomically if the conditions hold. muster only. It is not retried after a lost response: if an error is not
+   * `definite`, read to find the outcome.
+   * @throws TxnError if a condition or a change fails; ApiError; ClientError.
    */
   async txn(txn: Txn, options: CallOptions = {}): Promise<Committed> {
-    return transact(this.#http, this.#prefix, txn, callOf(options))
+    return transact(this.#http, this.#prefix, txn, callOptionsOf(options))
   }
 
   /**
-   * What `muster apply` wrote at a path, with its lists, order and types, and with all later changes of its keys. Read linearizably.
-   * Keys with a TTL are left out. `T` is not checked. @throws ApiError 100 when nothing is there; ClientError.
+   * Linearizably reads the document that `muster apply` wrote at a path, with its lists, order and types, and all later changes to its
+   * keys. Keys with a TTL are left out. `T` is not checked.
+   * @throws ApiError 100 if the path does not exist; ClientError.
    */
   async document<T = DocumentValue>(path: string, options: CallOptions = {}): Promise<FoundDocument<T>> {
-    // The shape may lie above a namespace.
+    // Read outside the namespace, since the document's shape key may be in a parent directory.
     const all = new Keys(this.#http, new Prefix(''))
-    return readDocument({ get: (key, how) => all.get(key, { ...options, ...how }) }, cleaned(this.#prefix.full(path)))
+    return readDocument(
+      { get: (key, getOptions) => all.get(key, { ...options, ...getOptions }) },
+      normalizeKeyPath(this.#prefix.full(path)),
+    )
   }
 
-  /** What happened to a key and below it, with times and authors. muster only. @throws ApiError; ClientError. */
+  /** The past changes of a key or subtree, with times and authors. muster only. @throws ApiError; ClientError. */
   async history(path: string, options: HistoryQuery & CallOptions = {}): Promise<HistoryPage> {
-    return readHistory(this.#http, this.#prefix, path, options, callOf(options))
+    return readHistory(this.#http, this.#prefix, path, options, callOptionsOf(options))
   }
 
   /**
-   * Takes back the change or transaction that an index belongs to, as a new transaction. muster only.
-   * @throws ApiError 101 when its keys have changed since, 401 when the history does not have it; ClientError.
+   * Undoes the change or transaction at an index, with a new transaction. muster only.
+   * @throws ApiError 101 if its keys have changed since, 401 if the history no longer has it; ClientError.
    */
   revert(index: number, options: { readonly note?: string | undefined } & CallOptions = {}): Promise<Committed> {
-    return revert(this.#http, this.#prefix, index, options.note, callOf(options))
+    return revert(this.#http, this.#prefix, index, options.note, callOptionsOf(options))
   }
 
-  /** What `revert` would change. @throws as `revert`. */
+  /** Returns the changes that `revert` would make. @throws as `revert`. */
   planRevert(index: number, options: CallOptions = {}): Promise<readonly PlannedChange[]> {
-    return planRevert(this.#http, this.#prefix, index, callOf(options))
+    return planRevert(this.#http, this.#prefix, index, callOptionsOf(options))
   }
 
   async #write<T>(
@@ -294,7 +298,7 @@ export class Keys {
     path: string,
     value: T,
     options: WriteOptions & Partial<Decoding<T>>,
-    parameters: Parameters,
+    parameters: QueryParams,
     repeatable: boolean,
   ): Promise<Found<T>> {
     const form = encodeForm({ value: encodeWith(options.codec, path, value), ttl: options.ttl, ...parameters })
@@ -309,35 +313,35 @@ export class Keys {
     repeatable: boolean,
   ): Promise<Found> {
     const target = keyTarget(this.#prefix.full(path), { noValueOnSuccess: options.brief })
-    const answer = await this.#http.ask({ ...callOf(options), method, target, form, repeatable })
-    const event = this.#eventOf(answer)
-    return foundIn(answer, event, event.node.value)
+    const response = await this.#http.request({ ...callOptionsOf(options), method, target, form, repeatable })
+    const event = this.#eventOf(response)
+    return toFound(response, event, event.node.value)
   }
 
-  #eventOf(answer: Answer): EventJson {
-    if (answer.status !== 200 && answer.status !== 201) throw errorOf(answer)
-    return this.#prefix.event(parseEvent(answer.text, answer.reads))
+  #eventOf(response: Response): EventJson {
+    if (response.status !== 200 && response.status !== 201) throw errorOf(response)
+    return this.#prefix.event(parseEvent(response.text, response.reads))
   }
 }
 
-/** Whether an error says that there is nothing at a path. */
-export function isNothingThere(error: unknown): error is ApiError {
+/** Whether an error means that the path does not exist. */
+export function isNotFoundError(error: unknown): error is ApiError {
   return error instanceof ApiError && (error.code === ErrorCode.keyNotFound || error.code === ErrorCode.notDirectory)
 }
 
-function callOf({ signal, timeoutMs, attemptsMax, endpoint }: CallOptions): CallOptions {
+function callOptionsOf({ signal, timeoutMs, attemptsMax, endpoint }: CallOptions): CallOptions {
   return { signal, timeoutMs, attemptsMax, endpoint }
 }
 
-function foundIn<T>(answer: Answer, { action, node, prevNode }: EventJson, value: T | undefined): Found<T> {
-  const { index, raftIndex, raftTerm, clusterId, status } = answer
+function toFound<T>(response: Response, { action, node, prevNode }: EventJson, value: T | undefined): Found<T> {
+  const { index, raftIndex, raftTerm, clusterId, status } = response
   const found = { action, node, value, index, raftIndex, raftTerm, clusterId, created: status === 201 }
-  if (answer.isStale && answer.reads) return { ...found, stale: true }
+  if (response.isStale && response.reads) return { ...found, stale: true }
   return prevNode === undefined ? found : { ...found, prevNode }
 }
 
-/** Servers take index 0 and an absent condition alike, and would write in any case. */
-function conditionOf({ prevIndex, prevValue }: Condition, isNeeded: boolean): Parameters {
+/** Validates a condition. Servers treat index 0 as no condition, and would write unconditionally. */
+function conditionOf({ prevIndex, prevValue }: Condition, isNeeded: boolean): QueryParams {
   if (prevIndex !== undefined && !(Number.isSafeInteger(prevIndex) && prevIndex > 0)) {
     throw new RangeError(`prevIndex is ${prevIndex}: expected a whole number from 1 on`)
   }

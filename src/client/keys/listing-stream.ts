@@ -1,13 +1,11 @@
 /**
- * A listing that is under way.
- *
- * Owns: reading the body into nodes, and telling one that was cut. Leaves to others: the grammar (listing-parser).
+ * Turns the body of a listing response into a stream of nodes, and detects truncation.
  */
 
 import { ClientError } from '../errors.ts'
-import type { OpenAnswer } from '../transport/carrier.ts'
 import { asClientError } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
+import type { StreamingResponse } from '../transport/transport.ts'
 import { type ListedNode, ListingParser } from './listing-parser.ts'
 import type { Prefix } from './prefix.ts'
 
@@ -15,57 +13,57 @@ import type { Prefix } from './prefix.ts'
 export interface Listing {
   /** Store index of that moment. */
   readonly index: number
-  /** Empty when the server does not tell. */
+  /** Empty if the server does not report it. */
   readonly clusterId: string
-  /** As of `Found`. */
+  /** The member marked its data as possibly stale, and no fresh member was found. */
   readonly stale?: true
-  /** All nodes, a directory before what it holds, the listed one first. Begin within a minute, and read it to the end or break out. */
+  /** All nodes in batches, parents first, starting with the listed node. Start iterating within a minute, and read to the end or `break`. */
   readonly nodes: AsyncIterable<readonly ListedNode[]>
 }
 
-/** An answer that nobody begins to read holds its connection for so long. Milliseconds. */
-const UNBEGUN_MS_MAX = 60_000
+/** A response that the caller has not started to read is destroyed after this time, to free its connection. */
+const UNREAD_TIMEOUT_MS = 60_000
 
 /**
- * The nodes of an answer as they arrive. Not begun within a minute, it is given up.
- * @throws ClientError `MUSTER_CLIENT_ANSWER_CUT` when it ends early or was given up; the signal's reason.
+ * Yields the nodes of a response as they arrive. The caller must start reading within a minute.
+ * @throws ClientError `MUSTER_CLIENT_ANSWER_CUT` if the body is truncated or was not read in time; the signal's reason.
  */
-export function nodesOf(
-  open: OpenAnswer,
+export function streamNodes(
+  response: StreamingResponse,
   prefix: Prefix,
   http: Http,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<readonly ListedNode[], void, void> {
-  // Whoever reads hears of it; before that nobody does, and an error without a listener would end the program.
-  open.body.on('error', () => undefined)
-  const giveUp = setTimeout(() => open.body.destroy(), UNBEGUN_MS_MAX).unref()
-  return readNodes(open, prefix, http, signal, giveUp)
+  // The reader gets errors by iterating. Until it starts, an error event without a listener would crash the process.
+  response.body.on('error', () => undefined)
+  const unreadTimer = setTimeout(() => response.body.destroy(), UNREAD_TIMEOUT_MS).unref()
+  return readNodes(response, prefix, http, signal, unreadTimer)
 }
 
 async function* readNodes(
-  open: OpenAnswer,
+  response: StreamingResponse,
   prefix: Prefix,
   http: Http,
   signal: AbortSignal | undefined,
-  giveUp: NodeJS.Timeout,
+  unreadTimer: NodeJS.Timeout,
 ): AsyncGenerator<readonly ListedNode[], void, void> {
-  clearTimeout(giveUp)
+  clearTimeout(unreadTimer)
   const parser = new ListingParser()
   try {
-    for await (const piece of open.body as AsyncIterable<Buffer>) {
-      const nodes = parser.push(piece)
-      if (nodes.length > 0) yield named(nodes, prefix)
+    for await (const chunk of response.body as AsyncIterable<Buffer>) {
+      const nodes = parser.push(chunk)
+      if (nodes.length > 0) yield relativeTo(nodes, prefix)
     }
   } catch (error) {
-    throw cutOr(error, open.endpoint, http, signal)
+    throw toBodyError(error, response.endpoint, http, signal)
   }
   const rest = parser.finish()
-  if (rest.length > 0) yield named(rest, prefix)
-  if (!parser.complete) throw cutOr(undefined, open.endpoint, http, signal)
+  if (rest.length > 0) yield relativeTo(rest, prefix)
+  if (!parser.complete) throw toBodyError(undefined, response.endpoint, http, signal)
 }
 
-/** What ended a body before its end. */
-export function cutOr(error: unknown, endpoint: string, http: Http, signal: AbortSignal | undefined): unknown {
+/** Returns the error to throw for a body that ended early: the abort reason, if any, or else a ClientError. */
+export function toBodyError(error: unknown, endpoint: string, http: Http, signal: AbortSignal | undefined): unknown {
   const interruption = http.interruption(signal)
   if (interruption !== undefined) return interruption.reason
   if (error instanceof ClientError) return error
@@ -78,7 +76,7 @@ export function cutOr(error: unknown, endpoint: string, http: Http, signal: Abor
   })
 }
 
-function named(nodes: readonly ListedNode[], prefix: Prefix): readonly ListedNode[] {
+function relativeTo(nodes: readonly ListedNode[], prefix: Prefix): readonly ListedNode[] {
   if (prefix.text === '') return nodes
-  return nodes.map((node) => ({ ...node, path: prefix.own(node.path) }))
+  return nodes.map((node) => ({ ...node, path: prefix.relative(node.path) }))
 }

@@ -1,7 +1,7 @@
 /**
- * The newest change of configuration at a path.
+ * Finds the newest configuration change below a path in the history.
  *
- * Owns: telling it from what running programs write there: keys with a TTL, keys in a directory with one, and the directories for them.
+ * It skips what running programs write there: keys with a TTL, keys in a directory with a TTL, and the directories created for them.
  */
 
 import { isWithin, selfAndAncestors } from '../../document/node.ts'
@@ -10,18 +10,22 @@ import { indexOf } from '../watch/watch.ts'
 import type { Keys } from './keys.ts'
 import type { ChangeJson } from './node.ts'
 
-/** The first page is one event, since a page that cannot be filled costs the member a search of all its history. */
+/** The size of later pages. The first has only one event, because a page that cannot be filled makes the member scan its whole history. */
 const PAGE_EVENTS_MAX = 1000
 
-export interface Search {
+export interface ChangeSearch {
   readonly before?: number | undefined
-  /** Paths whose changes do not count. */
+  /** Paths whose changes are ignored. */
   readonly except?: readonly string[]
   readonly signal?: AbortSignal
 }
 
 /** @throws ClientError */
-export async function newestChange(client: Keys, path: string, search: Search = {}): Promise<ChangeJson | undefined> {
+export async function newestChange(
+  client: Keys,
+  path: string,
+  search: ChangeSearch = {},
+): Promise<ChangeJson | undefined> {
   const { except = [], signal } = search
   const expiring = new Map<string, boolean>([['/', false]])
   const isInExpiring = async (key: string): Promise<boolean> => {
@@ -38,7 +42,7 @@ export async function newestChange(client: Keys, path: string, search: Search = 
       const { key = '/', dir } = event.node
       before = indexOf(event)
       if (dir === true && event.prevNode?.expiration !== undefined) expiring.set(key, true)
-      if (isLasting(event) && !except.some((one) => isWithin(one, key)) && !(await isInExpiring(key))) return event
+      if (isConfigChange(event) && !except.some((one) => isWithin(one, key)) && !(await isInExpiring(key))) return event
     }
     more = page.more
   }
@@ -49,7 +53,7 @@ export function isRemoval({ action }: ChangeJson): boolean {
   return action === 'delete' || action === 'compareAndDelete' || action === 'expire'
 }
 
-function isLasting(event: ChangeJson): boolean {
+function isConfigChange(event: ChangeJson): boolean {
   const { node, prevNode, transaction } = event
   if (isRemoval(event)) return event.action !== 'expire' && prevNode?.expiration === undefined
   if (node.expiration !== undefined) return false

@@ -1,7 +1,5 @@
 /**
- * Nodes and events as the v2 API shows them.
- *
- * Owns: the shapes and the check of what a server sent. Leaves to others: large listings, which are never held whole (listing-parser).
+ * The JSON types of nodes and events in the v2 API, and the parsing of an event.
  */
 import type { Action } from '../../api.ts'
 import { ClientError } from '../errors.ts'
@@ -20,46 +18,50 @@ export interface NodeJson {
   readonly createdIndex?: number
 }
 
-/** The answer to a request, and what a watcher gets. */
+/** The body of a response of the keys API, or an event of a watch. */
 export interface EventJson {
   readonly action: Action
   readonly node: NodeJson
   readonly prevNode?: NodeJson
 }
 
-/** An event with what muster knows besides. Events from before the cluster kept these have none of the fields. */
+/** An event with muster's additional metadata. Events from before the cluster recorded metadata have none of these fields. */
 export interface ChangeJson extends EventJson {
   /** RFC 3339. */
   readonly time?: string
   /** A user, the name in a certificate, or an address. Missing for an expiry. */
   readonly author?: string
-  /** The store indexes of its first and last change. Only the history tells the note. */
+  /** The store indexes of the transaction's first and last change. Only the history includes the note. */
   readonly transaction?: { readonly firstIndex: number; readonly lastIndex: number; readonly note?: string }
-  /** In the history: what a deleted directory held, as far as it was kept. */
+  /** Only in the history: the contents of a deleted directory, as far as they were kept. */
   readonly removed?: readonly { readonly key: string; readonly value?: string; readonly dir?: boolean }[]
 }
 
-/** The event as the v2 API has it. */
+/** Strips an event down to the fields of the v2 API. */
 export function plainEvent({ action, node, prevNode }: EventJson): EventJson {
   return prevNode === undefined ? { action, node } : { action, node, prevNode }
 }
 
 /**
- * Takes the text of one event.
- * @param reads The request changes nothing. @throws ClientError `MUSTER_CLIENT_BAD_ANSWER` when it is none.
+ * Parses one event.
+ * @param reads Whether the request was read-only.
+ * @throws ClientError `MUSTER_CLIENT_BAD_ANSWER` if the text is not an event.
  */
 export function parseEvent(text: string, reads: boolean): EventJson {
   try {
     const body = JSON.parse(text) as Partial<EventJson> | null
     if (typeof body?.action === 'string') return { ...body, action: body.action, node: body.node ?? {} }
   } catch (error) {
-    throw badAnswer(`not JSON: ${text.slice(0, 100)}`, error, reads)
+    throw badResponseError(`not JSON: ${text.slice(0, 100)}`, error, reads)
   }
-  throw badAnswer(`not an event of the v2 API: ${text.slice(0, 100)}`, undefined, reads)
+  throw badResponseError(`not an event of the v2 API: ${text.slice(0, 100)}`, undefined, reads)
 }
 
-/** What answered is no server of the v2 API, or its answer is broken. Asking again will not help. @param reads as of `parseEvent`. */
-export function badAnswer(detail: string, cause?: unknown, reads = true): ClientError {
+/**
+ * The error for a malformed response, or one that is not from a v2 server. It is not retriable.
+ * @param reads Whether the request was read-only.
+ */
+export function badResponseError(detail: string, cause?: unknown, reads = true): ClientError {
   return new ClientError('MUSTER_CLIENT_BAD_ANSWER', `the answer is ${detail}`, {
     definite: reads,
     retriable: false,
@@ -67,7 +69,7 @@ export function badAnswer(detail: string, cause?: unknown, reads = true): Client
   })
 }
 
-export function treeTooLarge(path: string, bound: string): ClientError {
+export function treeTooLargeError(path: string, bound: string): ClientError {
   return new ClientError(
     'MUSTER_CLIENT_ANSWER_TOO_LARGE',
     `what is below ${path} is more than ${bound}: use a smaller directory`,

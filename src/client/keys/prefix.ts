@@ -1,12 +1,10 @@
 /**
- * A namespace: keys as they are named inside it, and as the cluster names them.
- *
- * Owns: going from one to the other, in nodes and events too. Leaves to others: asking (keys).
+ * Translates between paths inside a namespace and full keys, including those in nodes and events.
  */
 import { posix } from 'node:path'
 import type { ChangeJson, EventJson, NodeJson } from './node.ts'
 
-/** Names that mean another place than their own. */
+/** Matches a `.` or `..` path segment. */
 const DOTS = /(^|\/)\.\.?(\/|$)/
 
 /** The paths below one directory. The whole tree has the prefix ''. */
@@ -19,36 +17,37 @@ export class Prefix {
     this.text = text.replace(/\/+$/, '')
   }
 
-  /** The namespace that a directory of this one is. @throws RangeError when a name in it is '.' or '..'. */
+  /** The namespace for a subdirectory of this one. @throws RangeError if the path has a `.` or `..` segment. */
   below(path: string): Prefix {
-    refuseDots(path)
+    rejectDotSegments(path)
     return new Prefix(this.full(path))
   }
 
   /**
-   * A key as the cluster names it. Dots are resolved here: a server resolves them too, but of the whole URL, and `/../../version` is
-   * then no key. @throws RangeError on dots in a namespace, which could lead out of it.
+   * Returns the full key for a path. Dot segments are resolved here, because a server resolves them in the whole URL, where
+   * `/../../version` would not be a key.
+   * @throws RangeError for dot segments in a namespace, since they could escape it.
    */
   full(path: string): string {
     const own = path.startsWith('/') ? path : `/${path}`
     if (this.text === '') return DOTS.test(own) ? posix.normalize(own) : own
-    refuseDots(own)
+    rejectDotSegments(own)
     return own === '/' ? this.text : this.text + own
   }
 
-  /** A key as it is named inside; what is above is `/`. */
-  own(key: string): string {
+  /** Returns the path of a full key inside the namespace. A key outside it becomes `/`. */
+  relative(key: string): string {
     if (this.text === '') return key
     return key.startsWith(`${this.text}/`) ? key.slice(this.text.length) : '/'
   }
 
-  /** A node with what is below it. */
+  /** Makes the keys of a node and its descendants relative. */
   node(node: NodeJson): NodeJson {
     if (this.text === '') return node
     const { key, nodes } = node
     return {
       ...node,
-      ...(key === undefined ? {} : { key: this.own(key) }),
+      ...(key === undefined ? {} : { key: this.relative(key) }),
       ...(nodes === undefined ? {} : { nodes: nodes.map((each) => this.node(each)) }),
     }
   }
@@ -62,11 +61,11 @@ export class Prefix {
 
   change(change: ChangeJson): ChangeJson {
     if (this.text === '') return change
-    const removed = change.removed?.map((node) => ({ ...node, key: this.own(node.key) }))
+    const removed = change.removed?.map((node) => ({ ...node, key: this.relative(node.key) }))
     return { ...change, ...this.event(change), ...(removed === undefined ? {} : { removed }) }
   }
 }
 
-function refuseDots(path: string): void {
+function rejectDotSegments(path: string): void {
   if (DOTS.test(path)) throw new RangeError(`"${path}" must not contain . or .. as a segment`)
 }

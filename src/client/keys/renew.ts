@@ -1,26 +1,24 @@
 /**
- * Renewing many TTLs with one request: muster's own.
- *
- * Owns: the shapes, and the keys of a namespace in them. Leaves to others: what a lean client does after a renewal (http).
+ * The request that renews the TTLs of many keys at once. It needs a muster server.
  */
 
 import { ApiError } from '../errors.ts'
-import { encodeJson, parseJson } from '../transport/answer-json.ts'
-import type { Ask } from '../transport/carrier.ts'
 import { errorOf } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
-import { badAnswer } from './node.ts'
+import { encodeJson, parseJson } from '../transport/json-body.ts'
+import type { Request } from '../transport/transport.ts'
+import { badResponseError } from './node.ts'
 import type { Prefix } from './prefix.ts'
 
 export interface Renewed {
   readonly index: number
   /** For each key, in order: the CRC-32 of its value, -1 for a directory, or null if it was not renewed. */
   readonly checksums: readonly (number | null)[]
-  /** The keys that were not renewed: 100 for one that is missing, 101 for one without a TTL, 110 for one that may not be written. */
+  /** The keys that were not renewed. The code is 100 for a missing key, 101 for a key without a TTL, and 110 without write permission. */
   readonly failed: readonly { readonly key: string; readonly errorCode: number; readonly message: string }[]
 }
 
-type Call = Pick<Ask, 'signal' | 'timeoutMs' | 'attemptsMax' | 'endpoint'>
+type RenewCallOptions = Pick<Request, 'signal' | 'timeoutMs' | 'attemptsMax' | 'endpoint'>
 
 /** See `Keys.renew`. */
 export async function renew(
@@ -28,10 +26,10 @@ export async function renew(
   prefix: Prefix,
   paths: readonly string[],
   ttl: number,
-  call: Call,
+  call: RenewCallOptions,
 ): Promise<Renewed> {
   const body = encodeJson({ keys: paths.map((path) => prefix.full(path)), ttl })
-  const answer = await http.ask({
+  const response = await http.request({
     ...call,
     ...body,
     method: 'POST',
@@ -39,12 +37,12 @@ export async function renew(
     repeatable: true,
     isUrgent: true,
   })
-  if (answer.status === 404)
-    throw new ApiError(404, 0, `${answer.endpoint} cannot renew many keys at once; that needs muster`, '', 0)
-  if (answer.status !== 200) throw errorOf(answer)
-  const { index, checksums, failed } = parseJson(answer) as Partial<Renewed>
+  if (response.status === 404)
+    throw new ApiError(404, 0, `${response.endpoint} cannot renew many keys at once; that needs muster`, '', 0)
+  if (response.status !== 200) throw errorOf(response)
+  const { index, checksums, failed } = parseJson(response) as Partial<Renewed>
   if (index === undefined || checksums?.length !== paths.length || !Array.isArray(failed))
-    throw badAnswer(`not what muster sends: ${answer.text.slice(0, 100)}`, undefined, false)
-  http.renewed(answer.endpoint, ttl * 1000)
-  return { index, checksums, failed: failed.map((one) => ({ ...one, key: prefix.own(one.key) })) }
+    throw badResponseError(`not what muster sends: ${response.text.slice(0, 100)}`, undefined, false)
+  http.onRenewed(response.endpoint, ttl * 1000)
+  return { index, checksums, failed: failed.map((one) => ({ ...one, key: prefix.relative(one.key) })) }
 }

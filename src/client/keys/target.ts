@@ -1,27 +1,25 @@
 /**
- * The request line of what a client asks.
- *
- * Owns: percent-encoding of keys, queries and forms.
+ * Percent-encodes keys, query strings and form bodies for requests.
  */
 
-/** What needs no escapes: nearly all keys, and tested in no time. */
+/** A fast path for text that needs no escaping, which covers nearly all keys. */
 const PLAIN_PATH = /^[\w/.~-]*$/
 const PLAIN_TEXT = /^[\w.~-]*$/
-/** What has a meaning in a form, and what is not printed. */
-const NOT_IN_FORM = /[%&+;\x00-\x20\x7f]/g
+/** The characters that must be escaped in a form: its delimiters, the space and control characters. */
+const FORM_UNSAFE = /[%&+;\x00-\x20\x7f]/g
 
-/** Names and values of a query or a form; undefined ones are left out. */
-export type Parameters = Readonly<Record<string, string | number | boolean | undefined>>
+/** The parameters of a query or a form. Undefined values are omitted. */
+export type QueryParams = Readonly<Record<string, string | number | boolean | undefined>>
 
-/** `/v2/keys` with a key, encoded, and a query. Undefined parameters are left out. */
-export function keyTarget(path: string, query: Parameters): string {
-  const text = encode(query)
+/** Builds the request target for a key: `/v2/keys`, the encoded key, and the query. */
+export function keyTarget(path: string, query: QueryParams): string {
+  const text = encodeQuery(query)
   const key = PLAIN_PATH.test(path) ? path : path.split('/').map(encodeText).join('/')
   return `/v2/keys${key}${text === '' ? '' : `?${text}`}`
 }
 
-/** The text of a query. */
-export function encode(parameters: Parameters, encodeValue = encodeText): string {
+/** Encodes a query string. */
+export function encodeQuery(parameters: QueryParams, encodeValue = encodeText): string {
   let text = ''
   for (const name in parameters) {
     const value = parameters[name]
@@ -32,11 +30,11 @@ export function encode(parameters: Parameters, encodeValue = encodeText): string
 }
 
 /**
- * The text of a form: only what a form cannot hold is escaped. Servers bound the encoded length, and escaping everything would
- * triple that of JSON and of most scripts.
+ * Encodes a form body with minimal escaping. Servers limit the encoded length, and full escaping would triple that of JSON and of most
+ * non-Latin text.
  */
-export function encodeForm(parameters: Parameters): string {
-  return encode(parameters, encodeFormText)
+export function encodeForm(parameters: QueryParams): string {
+  return encodeQuery(parameters, encodeFormText)
 }
 
 function encodeFormText(text: string): string {
@@ -45,10 +43,10 @@ function encodeFormText(text: string): string {
     throw new RangeError(
       'the value has half of a surrogate pair, which UTF-8 cannot hold: encode binary data as base64',
     )
-  return text.replace(NOT_IN_FORM, encodeURIComponent)
+  return text.replace(FORM_UNSAFE, encodeURIComponent)
 }
 
-/** Half of a surrogate pair has no UTF-8; it becomes U+FFFD rather than an error. */
+/** A lone surrogate cannot be encoded in UTF-8. It becomes U+FFFD instead of causing an error. */
 function encodeText(text: string): string {
   if (PLAIN_TEXT.test(text)) return text
   return encodeURIComponent(text.toWellFormed())

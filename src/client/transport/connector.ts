@@ -1,7 +1,5 @@
 /**
- * New connections for undici.
- *
- * Owns: TCP and TLS, or the client's own way to a server. Leaves to others: when one is made, and for how long it stays (wire, lean-pool).
+ * Opens connections for undici, over TCP, TLS or the client's custom `connect` function, and checks their cluster identity.
  */
 
 import type { Socket } from 'node:net'
@@ -9,26 +7,26 @@ import { buildConnector } from 'undici'
 import { dnsCache } from '../../platform/dns-cache.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
 import type { ConnectionGuard } from '../failover/own-cluster.ts'
-import { CONNECT_MS_MAX, type Settings } from '../options.ts'
+import { type ClientSettings, CONNECT_MS_MAX } from '../options.ts'
 import type { ClientTls } from './credentials.ts'
-import { refusalOf } from './tls-failures.ts'
+import { certificateAlertOf } from './tls-failures.ts'
 
-/** The kernel looks after a silent connection from then on. Milliseconds. */
+/** The idle time before TCP keep-alive probes start. */
 const KEEP_ALIVE_MS = 10_000
 
-/** @param onSocket gets a socket of TCP while it is still connecting. */
+/** @param onSocket Gets the TCP socket while it is still connecting. */
 export type Connector = (
   target: buildConnector.Options,
   done: buildConnector.Callback,
   onSocket?: (socket: Socket) => void,
 ) => void
 
-/** @param timeout for TCP and TLS together, and again for the guard, in milliseconds; 0: the caller has its own. */
-export function connectorOf({ credentials, connect, guard }: Settings, timeout: number): Connector {
+/** @param timeout Milliseconds for TCP and TLS together, and again for the cluster check. 0 if the caller has its own timeout. */
+export function connectorOf({ credentials, connect, guard }: ClientSettings, timeout: number): Connector {
   const options = { timeout, allowH2: false, keepAliveInitialDelay: KEEP_ALIVE_MS, lookup: dnsCache.lookup }
   const plain = buildConnector(options)
   let secure: { readonly tls: ClientTls; readonly connector: buildConnector.connector } | undefined
-  // A new connector has no TLS sessions, which would go on under the old certificate.
+  // Build a new connector when the certificates change, or resumed TLS sessions would keep using the old one.
   const secureConnector = (): buildConnector.connector => {
     const tls = credentials.tls()
     if (secure?.tls !== tls) secure = { tls, connector: buildConnector({ ...options, ...verifyingOptions(tls) }) }
@@ -36,21 +34,21 @@ export function connectorOf({ credentials, connect, guard }: Settings, timeout: 
   }
   const open = async (...[target, ready, onSocket]: Parameters<Connector>): Promise<void> => {
     const origin = `${target.protocol}//${target.host}`
-    const done = onceChecked(guard, origin, timeout, ready)
-    const made = connect(origin)
-    // Of a socket undici uses what every stream has. It is not ready to be called back at once.
-    if (made !== undefined) return queueMicrotask(() => done(null, made as Socket))
+    const done = withClusterCheck(guard, origin, timeout, ready)
+    const custom = connect(origin)
+    // undici needs only the Duplex part of a socket. It does not support a synchronous callback.
+    if (custom !== undefined) return queueMicrotask(() => done(null, custom as Socket))
     await dnsCache.prepare(origin, CONNECT_MS_MAX)
     const connector = target.protocol === 'https:' ? secureConnector() : plain
-    // undici returns the socket, though its types do not say so.
-    const socket: unknown = connector(target, (...outcome) => done(...withItsRefusal(outcome)))
+    // undici returns the socket, although its types do not declare that.
+    const socket: unknown = connector(target, (...outcome) => done(...surfaceCertificateAlert(outcome)))
     onSocket?.(socket as Socket)
   }
   return (target, done, onSocket) => void open(target, done, onSocket).catch((error: Error) => done(error, null))
 }
 
-/** Holds a new connection back from undici until `guard` has passed it. To undici, one that fails was never made. */
-export function onceChecked(
+/** Passes a new connection to undici only after `guard` has accepted it. A failed check looks like a failed connect. */
+export function withClusterCheck(
   guard: ConnectionGuard,
   origin: string,
   timeoutMs: number,
@@ -67,13 +65,13 @@ export function onceChecked(
 }
 
 /**
- * Ends a connection with the server's refusal of this side's certificate. It comes after the handshake, and the end of the connection
- * right behind it, which is all that undici would tell.
+ * Destroys the socket with the TLS alert if the server rejects our certificate. The alert arrives after the handshake, just before the
+ * connection closes, and undici would report only the close.
  */
-function withItsRefusal(outcome: Parameters<buildConnector.Callback>): Parameters<buildConnector.Callback> {
+function surfaceCertificateAlert(outcome: Parameters<buildConnector.Callback>): Parameters<buildConnector.Callback> {
   const [, socket] = outcome
   socket?.once('error', (error) => {
-    if (refusalOf(error) !== undefined) socket.destroy(error)
+    if (certificateAlertOf(error) !== undefined) socket.destroy(error)
   })
   return outcome
 }

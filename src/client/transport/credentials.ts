@@ -1,9 +1,8 @@
 /**
- * What a client shows to servers, and by which CAs it checks them.
+ * The client's credentials and trusted CAs, which are reloaded from their files while it runs.
  *
- * Owns: reading their files again at the moments when it matters: certificates for each new connection, and the password when a login is
- * refused. So a new password may reach its file before the cluster knows it. The cluster knows a token first, so that is read as requests
- * are made. A file that is missing or half written changes nothing.
+ * Certificates are read for each new connection. A password is read when a login is refused, so its file can be updated before the cluster
+ * is. A new token is valid in the cluster first, so its file is read before requests. A missing or half-written file changes nothing.
  */
 
 import process from 'node:process'
@@ -11,30 +10,30 @@ import { TOKEN_PATTERN } from '../../api.ts'
 import { readBytes, readTextFile } from '../../platform/text-file.ts'
 import { readConnection } from './connection-file.ts'
 
-/** A token's file is read again at most so often, unless the token is refused. */
-const TOKEN_LOOK_MS = 1000
+/** A token file is read at most this often, unless the token is refused. */
+const TOKEN_REREAD_MS = 1000
 
-const EXPLAIN = { 'x-muster-login': 'explain' }
+const EXPLAIN_HEADERS = { 'x-muster-login': 'explain' }
 const NO_HEADERS = {}
 
-/** PEM, as texts or as files. Files are read again for each new connection. */
+/** TLS settings, as PEM text or file names. Files are read again for each new connection. */
 export interface ClientTls {
-  /** CAs that may have signed the servers' certificates, instead of those that Node.js and this machine know. */
+  /** The CAs to trust, instead of those of Node.js and this machine. */
   readonly ca?: string
   readonly cert?: string
   readonly key?: string
   readonly caFile?: string
   readonly certFile?: string
   readonly keyFile?: string
-  /** Its CA counts where `caFile` is missing. */
+  /** The CA is taken from this connection file unless `caFile` is set. */
   readonly connectionFile?: string
-  /** The name that the servers' certificates must bear, instead of the host of the endpoint. */
+  /** The name that the servers' certificates must have. Default: the endpoint's host. */
   readonly servername?: string
-  /** `false`: whoever answers is taken for a server of the cluster, as Node.js has it. */
+  /** As in Node.js, `false` accepts any server certificate. */
   readonly rejectUnauthorized?: boolean
 }
 
-/** A text is `USER:PASSWORD`. */
+/** A string is `USER:PASSWORD`. */
 export type ClientLogin =
   | string
   | { readonly username: string; readonly password: string }
@@ -43,70 +42,70 @@ export type ClientLogin =
   | { readonly tokenFile: string }
   | { readonly connectionFile: string }
 
-interface Sources {
+interface CredentialOptions {
   readonly auth?: ClientLogin
   readonly tls?: ClientTls
   readonly logger?: { warn(fields: object, message: string): void }
 }
 
-export class Credentials {
-  /** The header; undefined: nobody logs in. */
+export class ClientCredentials {
+  /** The value of the Authorization header. Undefined without a login. */
   authorization: string | undefined
-  readonly #options: Sources
+  readonly #options: CredentialOptions
   #tls: ClientTls
-  #problem = ''
+  #lastError = ''
   #readMs = performance.now()
 
   /** @throws RangeError when a file cannot be used. */
-  constructor(options: Sources) {
+  constructor(options: CredentialOptions) {
     this.#options = options
     this.authorization = authorizationOf(options.auth)
-    this.#tls = withFiles(options.tls ?? {})
+    this.#tls = loadTlsFiles(options.tls ?? {})
   }
 
-  /** The header by which a member knows our client where that has a login or a certificate. It then says why it refuses. */
+  /** The header that makes a member explain why it denies a request. It is sent if the client has a login or a certificate. */
   get explain(): Readonly<Record<string, string>> {
-    return this.authorization === undefined && this.#tls.cert === undefined ? NO_HEADERS : EXPLAIN
+    return this.authorization === undefined && this.#tls.cert === undefined ? NO_HEADERS : EXPLAIN_HEADERS
   }
 
-  /** Whether a refused login may be cured without a restart. */
+  /** Whether the login comes from a file, so that a refused login can be fixed without a restart. */
   get hasLoginFile(): boolean {
     const { auth } = this.#options
     return typeof auth === 'object' && ('passwordFile' in auth || isTokenFile(auth))
   }
 
-  /** Before a request. */
-  followToken(): void {
-    if (isTokenFile(this.#options.auth) && performance.now() - this.#readMs >= TOKEN_LOOK_MS) this.rereadLogin()
+  /** Call this before each request. */
+  rereadTokenIfDue(): void {
+    if (isTokenFile(this.#options.auth) && performance.now() - this.#readMs >= TOKEN_REREAD_MS) this.rereadLogin()
   }
 
   rereadLogin(): void {
     this.#readMs = performance.now()
-    this.#tryTo(() => {
+    this.#tryReload(() => {
       this.authorization = authorizationOf(this.#options.auth)
     })
   }
 
-  /** For a new connection. It is the same object for as long as the files stay the same. */
+  /** Reloads the TLS settings for a new connection. Returns the same object for as long as the files are unchanged. */
   tls(): ClientTls {
-    this.#tryTo(() => {
-      const now = withFiles(this.#options.tls ?? {})
-      if (now.ca === this.#tls.ca && now.cert === this.#tls.cert && now.key === this.#tls.key) return
-      // Throws while only one of certificate and key is renewed.
-      process.getBuiltinModule('node:tls').createSecureContext(now)
-      this.#tls = now
+    this.#tryReload(() => {
+      const loaded = loadTlsFiles(this.#options.tls ?? {})
+      if (loaded.ca === this.#tls.ca && loaded.cert === this.#tls.cert && loaded.key === this.#tls.key) return
+      // This throws while only one of the certificate and the key has been replaced.
+      process.getBuiltinModule('node:tls').createSecureContext(loaded)
+      this.#tls = loaded
     })
     return this.#tls
   }
 
-  #tryTo(read: () => void): void {
+  #tryReload(read: () => void): void {
     try {
       read()
     } catch (error) {
       const reason = (error as Error).message
-      if (reason !== this.#problem)
+      if (reason !== this.#lastError)
         this.#options.logger?.warn({ reason }, 'cannot use the changed credentials: keeping the earlier ones')
-      this.#problem = reason
+      this.#lastError = reason
     }
   }
 }
@@ -123,12 +122,12 @@ function authorizationOf(auth: ClientLogin | undefined): string | undefined {
     const { token } = readConnection(auth.connectionFile)
     return token && `Bearer ${token}`
   }
-  // A name ends at the first colon, so this one would log in as somebody else.
+  // In basic authentication the name ends at the first colon, so such a name would log in as another user.
   if (auth.username.includes(':')) throw new RangeError('a user name must not contain a colon')
   return authorizationOf(`${auth.username}:${'passwordFile' in auth ? readPassword(auth.passwordFile) : auth.password}`)
 }
 
-/** Without blanks around it, as at the prompt. */
+/** Reads a password file. Surrounding whitespace is removed, as at the password prompt. */
 export function readPassword(file: string): string {
   const password = read(file, readTextFile).trim()
   if (password === '' || /[\r\n]/.test(password)) throw new RangeError(`${file} must hold the password, on one line`)
@@ -144,8 +143,8 @@ function checkedToken(text: string, what: string): string {
   throw new RangeError(`${what} is not a token: expected muster_ and 48 hex digits`)
 }
 
-/** The same with the texts of its files. */
-export function withFiles({ caFile, certFile, keyFile, connectionFile, ...texts }: ClientTls): ClientTls {
+/** Replaces the file names in TLS settings with the contents of the files. */
+export function loadTlsFiles({ caFile, certFile, keyFile, connectionFile, ...texts }: ClientTls): ClientTls {
   const ca = caFile === undefined ? connectionFile && readConnection(connectionFile).ca : readPem(caFile)
   return {
     ...texts,
@@ -155,16 +154,16 @@ export function withFiles({ caFile, certFile, keyFile, connectionFile, ...texts 
   }
 }
 
-/** As bytes, because the comments between its blocks may be in any encoding. @throws RangeError */
+/** Reads a PEM file without validating its encoding, because comments between the blocks may use any. @throws RangeError */
 export function readPem(file: string): string {
   const text = read(file, (path) => readBytes(path).toString())
   if (text.lastIndexOf('-----END ') > text.lastIndexOf('-----BEGIN ')) return text
   throw new RangeError(`${file} is not a complete PEM file`)
 }
 
-function read(file: string, how: (path: string) => string): string {
+function read(file: string, readFile: (path: string) => string): string {
   try {
-    return how(file)
+    return readFile(file)
   } catch (error) {
     throw new RangeError(`cannot read ${file}: ${(error as Error).message}`, { cause: error })
   }

@@ -1,40 +1,38 @@
 /**
- * Which error a failure is, and what it says of the request's fate.
- *
- * Owns: reading answers with a bad status, and what undici and Node.js throw.
+ * Converts error responses, and the errors of undici and Node.js, to `ClientError`s that show whether the request may have been applied.
  */
 
 import { ErrorCode } from '../../api.ts'
 import type { LoginVerdict } from '../errors.ts'
 import { ApiError, ClientError } from '../errors.ts'
-import { tlsSentence } from './tls-failures.ts'
+import { describeTlsFailure } from './tls-failures.ts'
 
-/** What is known of an answer. */
-export interface BadAnswer {
+/** The fields of a response that are needed to build its error. */
+export interface ErrorResponse {
   readonly status: number
   readonly text: string
-  /** `X-Etcd-Index`, for bodies that tell none. */
+  /** `X-Etcd-Index`, used if the body has no index. */
   readonly index: number
-  /** The request changes nothing. */
+  /** Whether the request was read-only. */
   readonly reads: boolean
-  /** An earlier request of this call failed without saying whether it was applied. */
+  /** The error of an earlier attempt of this call that may have been applied. */
   readonly earlier: ClientError | undefined
   readonly login?: LoginVerdict
   readonly denial?: string | undefined
   readonly isStale?: boolean
 }
 
-/** The error that an answer with a bad status stands for. */
-export function errorOf(answer: BadAnswer): ApiError {
-  const error = parseError(answer)
-  error.login = answer.login
-  error.stale = answer.isStale === true
-  if (answer.denial !== undefined) error.message += `: ${answer.denial}`
+/** Builds the ApiError for a response with an error status. */
+export function errorOf(response: ErrorResponse): ApiError {
+  const error = parseError(response)
+  error.login = response.login
+  error.stale = response.isStale === true
+  if (response.denial !== undefined) error.message += `: ${response.denial}`
   return error
 }
 
-function parseError({ status, text, index, reads, earlier }: BadAnswer): ApiError {
-  // The answer to a HEAD has no body, and a watch begins with one.
+function parseError({ status, text, index, reads, earlier }: ErrorResponse): ApiError {
+  // A watch begins with a HEAD request, whose response has no body to parse.
   if (status === 401 && text === '') {
     const message = 'The request requires user authentication'
     return new ApiError(status, ErrorCode.unauthorized, message, 'Insufficient credentials', index, earlier, reads)
@@ -42,17 +40,17 @@ function parseError({ status, text, index, reads, earlier }: BadAnswer): ApiErro
   try {
     const body = JSON.parse(text) as { errorCode?: unknown; message?: unknown; cause?: unknown; index?: unknown }
     const code = typeof body.errorCode === 'number' ? body.errorCode : 0
-    const told = typeof body.index === 'number' && body.index > 0 ? body.index : index
-    return new ApiError(status, code, String(body.message ?? ''), String(body.cause ?? ''), told, earlier, reads)
+    const errorIndex = typeof body.index === 'number' && body.index > 0 ? body.index : index
+    return new ApiError(status, code, String(body.message ?? ''), String(body.cause ?? ''), errorIndex, earlier, reads)
   } catch {
     return new ApiError(status, 0, text.trim().slice(0, 200), '', index, earlier, reads)
   }
 }
 
 /**
- * What was thrown while a request was under way.
- * @param definite The request was surely not applied: it reads, or nothing of it left.
- * @param earlier The same call was sent before, with a fate that nobody knows.
+ * Converts an error that was thrown during a request.
+ * @param definite The request was certainly not applied, because it is a read or was never sent.
+ * @param earlier The error of an earlier attempt of this call that may have been applied.
  */
 export function asClientError(
   thrown: unknown,
@@ -61,19 +59,19 @@ export function asClientError(
   earlier?: ClientError,
 ): ClientError {
   if (thrown instanceof ClientError) return thrown
-  const fate = { definite: definite && earlier === undefined, retriable: true, cause: earlier ?? thrown }
-  if (thrown instanceof Stranger)
-    return new ClientError('MUSTER_CLIENT_OTHER_CLUSTER', `another cluster answers at ${endpoint}`, fate)
+  const traits = { definite: definite && earlier === undefined, retriable: true, cause: earlier ?? thrown }
+  if (thrown instanceof OtherClusterError)
+    return new ClientError('MUSTER_CLIENT_OTHER_CLUSTER', `another cluster answers at ${endpoint}`, traits)
   if (thrown instanceof IdentityRefused && thrown.status >= 500)
-    return errorOf({ status: thrown.status, text: thrown.text, index: 0, reads: fate.definite, earlier })
+    return errorOf({ status: thrown.status, text: thrown.text, index: 0, reads: traits.definite, earlier })
   const { code, message } = describe(thrown)
   if (code === 'UND_ERR_HEADERS_TIMEOUT' || code === 'UND_ERR_BODY_TIMEOUT') {
-    return new ClientError('MUSTER_CLIENT_TIMEOUT', `${endpoint} did not answer in time`, fate)
+    return new ClientError('MUSTER_CLIENT_TIMEOUT', `${endpoint} did not answer in time`, traits)
   }
-  return new ClientError('MUSTER_CLIENT_UNREACHABLE', `cannot reach ${endpoint}: ${message}`, fate)
+  return new ClientError('MUSTER_CLIENT_UNREACHABLE', `cannot reach ${endpoint}: ${message}`, traits)
 }
 
-/** The client was closed. @param definite No request of this call had left, or it reads. */
+/** The error for a closed client. @param definite No request of this call was sent, or it is a read. */
 export function closedError(definite: boolean): ClientError {
   return new ClientError('MUSTER_CLIENT_CLOSED', 'the client is closed', { definite, retriable: false })
 }
@@ -82,22 +80,22 @@ function describe(thrown: unknown): { readonly code: string; readonly message: s
   if (!(thrown instanceof Error)) return { code: '', message: String(thrown) }
   const code = 'code' in thrown && typeof thrown.code === 'string' ? thrown.code : ''
   // A name with several addresses gives an AggregateError without a message of its own.
-  return { code, message: tlsSentence(thrown) ?? (thrown.message === '' ? code : thrown.message) }
+  return { code, message: describeTlsFailure(thrown) ?? (thrown.message === '' ? code : thrown.message) }
 }
 
-export function silentError(endpoint: string): ClientError {
+export function noResponseError(endpoint: string): ClientError {
   return new ClientError('MUSTER_CLIENT_TIMEOUT', `${endpoint} did not answer in time`, {
     definite: true,
     retriable: true,
   })
 }
 
-/** Whatever that server did with the request, the client's own cluster has not got it. */
-export class Stranger extends Error {
+/** The server belongs to another cluster. Whatever it did with the request, the client's own cluster has not applied it. */
+export class OtherClusterError extends Error {
   override readonly message = 'another cluster answers at that address'
 }
 
-/** A server has not shown which cluster it belongs to, and so got no request. */
+/** A server refused to report its cluster identity, so the request was not sent to it. */
 export class IdentityRefused extends Error {
   readonly status: number
   readonly text: string
@@ -116,7 +114,7 @@ export function staleError(endpoint: string): ClientError {
   })
 }
 
-/** Whether another server, or the same one later, may answer better. */
+/** Whether the failure is the server's, so that another server or a later retry may succeed. */
 export function isServersFault(error: ClientError): boolean {
   return error.retriable && !(error instanceof ApiError && error.status < 500)
 }

@@ -1,40 +1,50 @@
 /**
- * Requests to one of several servers.
+ * The request layer of the client: failover, retries and their budget, timeouts, concurrency limits and hooks.
  *
- * Owns: fail-over, retries and their budget, time limits, bounds of answers and of what is under way, hooks. Leaves to others:
- * connections (wire), which server is next (endpoints), paths and what answers mean (keys, watch).
- *
- * A request is sent again when it surely was not applied, or when `repeatable` says that a second time does no harm. Nothing
- * else is ever sent twice.
+ * A request is sent again only if it certainly was not applied, is a read, or is marked `repeatable`.
  */
 
 import { addAbortListener } from 'node:events'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
-import { ApiError, type ClientError, isRefusal, isStoreFull } from '../errors.ts'
+import { ApiError, type ClientError, isRejectedChange, isStoreFull } from '../errors.ts'
 import { Endpoints } from '../failover/endpoints.ts'
-import { MEMBERS } from '../failover/fetch-identity.ts'
+import { MEMBERS_PATH } from '../failover/fetch-identity.ts'
 import { FreshSearch } from '../failover/fresh-member.ts'
 import { LeaderCheck } from '../failover/leader-check.ts'
 import { OwnCluster } from '../failover/own-cluster.ts'
 import { RetryBudget } from '../failover/retry-budget.ts'
-import { type ClientOptions, CONNECT_MS_MAX, checkMs, type Settings, settingsOf } from '../options.ts'
+import {
+  type ClientOptions,
+  type ClientSettings,
+  CONNECT_MS_MAX,
+  requireTimerMs,
+  resolveClientSettings,
+} from '../options.ts'
 import { StreamSupport } from '../watch/stream-support.ts'
-import { type Answer, type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
-import { asClientError, busyError, closedError, errorOf, isServersFault, Stranger, staleError } from './failures.ts'
-import { refusalOf as tlsRefusalOf } from './tls-failures.ts'
+import {
+  asClientError,
+  busyError,
+  closedError,
+  errorOf,
+  isServersFault,
+  OtherClusterError,
+  staleError,
+} from './failures.ts'
+import { certificateAlertOf as tlsRefusalOf } from './tls-failures.ts'
+import { type Request, type Response, readAll, type StreamingResponse, type Transport } from './transport.ts'
 
-/** A server that takes so long for a new connection has many waiting. Milliseconds. */
-export const CROWDED_MS = 500
-const GIVEN_WAY_MS_MAX = 30_000
-/** For the question about the leader, where it is the only sign of life that polls have. */
-const LOOK_MS_MAX = 4_000
+/** A server that takes this long to accept a connection is considered overloaded. */
+export const SLOW_CONNECT_MS = 500
+const WATCH_DELAY_MS_MAX = 30_000
+/** The timeout of the leader check when it is the only way for long polls to detect a dead server. */
+const LEADER_CHECK_TIMEOUT_MS = 4_000
 
-/** All requests of one client. */
+/** Sends all requests of one client. */
 export class Http {
   readonly endpoints: Endpoints
-  readonly settings: Settings
-  /** Where polls wait. */
+  readonly settings: ClientSettings
+  /** Checks the servers at which watches wait. */
   readonly leaderCheck: LeaderCheck
   readonly streams: StreamSupport
   readonly cluster: OwnCluster = new OwnCluster({
@@ -43,126 +53,130 @@ export class Http {
     probe: (url, target) => this.probe(url, target, true),
     warn: (fields, message) => this.settings.logger?.warn(fields, message),
   })
-  /** Called when the list of members may be another one. */
-  doubtMembers = (): void => {}
-  /** Asks for them now. */
+  /** Called when the member list may have changed. Set by `EndpointSync`. */
+  scheduleMemberSync = (): void => {}
+  /** Fetches the members now. Set by `EndpointSync`. */
   learnMembers = async (): Promise<void> => {}
-  /** It is lean, and the cluster takes its renewals. */
+  /** Whether this is a lean client that has renewed keys successfully. */
   hasRenewed = false
-  readonly #wire: Carrier
-  /** A program that says how often to try has none. */
+  readonly #transport: Transport
+  /** There is no budget if the caller has set `retry.attemptsMax`. */
   readonly #budget: RetryBudget | undefined
-  readonly #over = new AbortController()
+  readonly #shutdown = new AbortController()
   readonly #freshSearch = new FreshSearch(this)
   #requests = 0
   #polls = 0
 
-  /** @throws RangeError on options that make no sense. */
-  constructor(options: ClientOptions, makeWire: (settings: Settings) => Carrier) {
+  /** @throws RangeError for invalid options. */
+  constructor(options: ClientOptions, makeTransport: (settings: ClientSettings) => Transport) {
     this.endpoints = new Endpoints(options.endpoints, options.order ?? 'random', options.tls)
-    this.settings = settingsOf(options, this.cluster)
+    this.settings = resolveClientSettings(options, this.cluster)
     this.leaderCheck = new LeaderCheck(this, this.settings.leaderLookMs)
     this.streams = new StreamSupport(options.streams ?? true)
     if (options.retry?.attemptsMax === undefined) this.#budget = new RetryBudget(this.settings.lean)
-    this.#wire = makeWire(this.settings)
+    this.#transport = makeTransport(this.settings)
   }
 
   /** Aborted when the client is closed. */
-  get over(): AbortSignal {
-    return this.#over.signal
+  get closed(): AbortSignal {
+    return this.#shutdown.signal
   }
 
   /**
-   * Sends a request and takes the whole answer, whatever its status below 500.
-   * @throws ApiError on 5xx, but for `anyStatus`; ClientError; RangeError on a limit of time that is none; the signal's reason.
+   * Sends a request and reads the whole response. Any status below 500 is returned.
+   * @throws ApiError on 5xx, unless `anyStatus` is set; ClientError; RangeError for an invalid timeout; the signal's reason.
    */
-  ask(ask: Ask): Promise<Answer> {
-    return this.#run(ask, async (endpoint, attempt, earlier) => {
-      const open = await this.#sendToFresh(endpoint, ask, attempt)
-      const text = await readAll(open, ask)
-      const answer = { ...open, text, reads: isRead(ask), earlier }
-      if (answer.status >= 500 && ask.anyStatus !== true) throw errorOf(answer)
-      return answer
+  request(request: Request): Promise<Response> {
+    return this.#run(request, async (endpoint, attempt, earlier) => {
+      const open = await this.#sendToFresh(endpoint, request, attempt)
+      const text = await readAll(open, request)
+      const response = { ...open, text, reads: isRead(request), earlier }
+      if (response.status >= 500 && request.anyStatus !== true) throw errorOf(response)
+      return response
     })
   }
 
   /**
-   * Sends a GET and returns once the head of the answer is here; the body is the caller's to read or `destroy`.
-   * @throws ApiError when the status is not 200; ClientError; the signal's reason.
+   * Sends a GET, and resolves once the status and headers have arrived. The caller must read or `destroy` the body.
+   * @throws ApiError if the status is not 200; ClientError; the signal's reason.
    */
-  open(ask: Ask): Promise<OpenAnswer> {
-    return this.#run(ask, async (endpoint, attempt) => {
-      const answer = await this.#sendToFresh(endpoint, ask, attempt)
-      if (answer.status === 200) return answer
-      throw errorOf({ ...answer, text: await readAll(answer, ask), reads: true, earlier: undefined })
+  open(request: Request): Promise<StreamingResponse> {
+    return this.#run(request, async (endpoint, attempt) => {
+      const response = await this.#sendToFresh(endpoint, request, attempt)
+      if (response.status === 200) return response
+      throw errorOf({ ...response, text: await readAll(response, request), reads: true, earlier: undefined })
     })
   }
 
-  /** A GET of the client's own, which no hook hears of and which changes no choice of server. Undefined: it was not answered with 200. */
+  /** An internal GET that calls no hooks and causes no failover. Returns undefined unless the status is 200. */
   async probe(
     endpoint: string,
     target: string,
     isAnonymous: boolean,
   ): Promise<{ readonly text: string; readonly identity: ClusterIdentity } | undefined> {
-    // It may be the only way to learn of other members, so it must get past requests that hang at this one.
-    const ask = { method: 'GET', target, isAnonymous, isUrgent: true } as const
+    // Urgent, because it may be the only way to find other members while requests to this one hang.
+    const request = { method: 'GET', target, isAnonymous, isUrgent: true } as const
     const isOnlyWay = this.settings.lean && this.endpoints.count === 1 && endpoint === this.endpoints.current
     try {
-      const open = await this.#wire.send(
+      const open = await this.#transport.send(
         endpoint,
-        ask,
+        request,
         isOnlyWay ? this.settings.timeoutMs : CONNECT_MS_MAX,
         this.endpoints,
       )
-      const text = await readAll(open, ask)
+      const text = await readAll(open, request)
       return open.status === 200 ? { text, identity: open.identity } : undefined
     } catch {
       return undefined
     }
   }
 
-  /** Whether a loop should wait a failure out. A refused login ends when its file is renewed. */
-  isPassing(error: ClientError): boolean {
+  /** Whether a watch loop should retry after this error. A refused login counts if it can be fixed by updating its file. */
+  isTransient(error: ClientError): boolean {
     return (
       error.retriable ||
       (error instanceof ApiError && error.login === 'refused' && this.settings.credentials.hasLoginFile)
     )
   }
 
-  /** Rests before a retry, and tells the hook. Ends early when the signal aborts or the client is closed. */
-  async rest(ask: Pick<Ask, 'method' | 'target' | 'signal'>, failures: number, error: ClientError): Promise<void> {
+  /** Calls the `retry` hook and waits for the backoff. Returns early if the signal aborts or the client is closed. */
+  async backOff(
+    request: Pick<Request, 'method' | 'target' | 'signal'>,
+    failures: number,
+    error: ClientError,
+  ): Promise<void> {
     const { retry, hooks } = this.settings
     const delayMs = backoffMs(failures, retry.delayMsMax, retry.delayMsMin)
-    const { method, target } = ask
+    const { method, target } = request
     const { current } = this.endpoints
     if (hooks.retry !== undefined) {
-      this.tell('retry', { method, target, endpoint: current, delayMs, attempt: failures, error })
+      this.callHook('retry', { method, target, endpoint: current, delayMs, attempt: failures, error })
     }
-    await pause(delayMs, ask.signal, this.over)
+    await pause(delayMs, request.signal, this.closed)
   }
 
-  /** Calls a hook. What it throws, or rejects with where it is async, is logged and nothing else. */
-  tell<Name extends keyof Settings['hooks']>(
+  /** Calls a hook. If it throws or rejects, the error is only logged. */
+  callHook<Name extends keyof ClientSettings['hooks']>(
     name: Name,
-    seen: Parameters<NonNullable<Settings['hooks'][Name]>>[0],
+    info: Parameters<NonNullable<ClientSettings['hooks'][Name]>>[0],
   ): void {
     const { hooks, logger } = this.settings
     const failed = (error: unknown): void => logger?.warn({ err: error }, `the hook ${name} of a client has thrown`)
     try {
-      const hook = hooks[name] as ((told: typeof seen) => unknown) | undefined
-      Promise.resolve(hook?.(seen)).catch(failed)
+      const hook = hooks[name] as ((argument: typeof info) => unknown) | undefined
+      Promise.resolve(hook?.(info)).catch(failed)
     } catch (error) {
       failed(error)
     }
   }
 
-  /** Whether whoever waits should go on: what to throw, if the signal has aborted or the client is closed. */
+  /** Returns the reason to throw if the signal has aborted or the client is closed. Otherwise undefined. */
   interruption(signal: AbortSignal | undefined): { readonly reason: unknown } | undefined {
     if (signal?.aborted === true) return { reason: signal.reason }
-    return this.#over.signal.aborted ? { reason: closedError(true) } : undefined
+    return this.#shutdown.signal.aborted ? { reason: closedError(true) } : undefined
   }
 
-  /** A poll begins; call what this returns when it is over. @throws ClientError `MUSTER_CLIENT_BUSY`. */
+  /** Counts a poll or stream against `watchesMax`. Returns a function to call when it ends. @throws ClientError `MUSTER_CLIENT_BUSY`. */
   beginPoll(): () => void {
     if (this.#polls >= this.settings.watchesMax) throw busyError('watches', 'watchesMax')
     this.#polls += 1
@@ -171,214 +185,232 @@ export class Http {
     }
   }
 
-  /** See `LeaderCheckPort`. Servers before 2.0 do not say. */
+  /** See `LeaderCheckPort`. etcd before 2.0 lacks this endpoint, and counts as having a leader. */
   async hasLeader(endpoint: string): Promise<boolean> {
-    const { status } = await this.ask({
+    const { status } = await this.request({
       ...{ method: 'GET', target: '/v2/members/leader', endpoint },
-      ...{ anyStatus: true, attemptsMax: 1, signal: this.over, isUrgent: true },
-      timeoutMs: this.streams.works ? undefined : Math.min(LOOK_MS_MAX, this.settings.timeoutMs),
+      ...{ anyStatus: true, attemptsMax: 1, signal: this.closed, isUrgent: true },
+      timeoutMs: this.streams.works ? undefined : Math.min(LEADER_CHECK_TIMEOUT_MS, this.settings.timeoutMs),
     })
     return status !== 503
   }
 
-  /** It is lean, and an open stream tells it when the members change. So it need not ask. */
-  get hearsOfMembers(): boolean {
+  /** Whether this is a lean client whose open stream reports membership changes, so that it need not poll for them. */
+  get getsMemberEvents(): boolean {
     return this.hasRenewed && this.streams.works && this.#polls > 0
   }
 
-  /** That server has renewed keys, so it has a leader. The next renewal shows whether it still has one. */
-  renewed(endpoint: string, ttlMs: number): void {
-    if (!this.settings.lean || this.#over.signal.aborted) return
+  /** Called after a renewal. That proves that the server has a leader, and the next renewal will check it again. */
+  onRenewed(endpoint: string, ttlMs: number): void {
+    if (!this.settings.lean || this.#shutdown.signal.aborted) return
     this.hasRenewed = true
-    this.#wire.shed?.(this.endpoints.current)
-    // Its streams say by themselves when they are stale.
+    this.#transport.closeSpareConnections?.(this.endpoints.current)
+    // Only with streams, because they report staleness themselves.
     if (this.streams.works) this.leaderCheck.postpone(endpoint, ttlMs / 2)
   }
 
   /**
-   * A watch has failed to begin. If that took long, the server is crowded, and a lean client lets renewals go first: it waits, and does not
-   * leave the server, to which its renewals may have a connection already. @returns whether it did so.
+   * Called when a watch has failed to start. If that took long, the server is overloaded, and a lean client gives renewals priority: it
+   * waits instead of failing over, since its renewals may already have a connection there.
+   * @returns whether it waited.
    */
-  async #givesWay(beganMs: number, signal?: AbortSignal): Promise<boolean> {
-    if (!this.hasRenewed || performance.now() - beganMs < CROWDED_MS) return false
-    await pause(Math.random() * GIVEN_WAY_MS_MAX, signal, this.over)
+  async #delayWatchIfBusy(beganMs: number, signal?: AbortSignal): Promise<boolean> {
+    if (!this.hasRenewed || performance.now() - beganMs < SLOW_CONNECT_MS) return false
+    await pause(Math.random() * WATCH_DELAY_MS_MAX, signal, this.closed)
     return true
   }
 
-  /** That server failed: another is asked from now on, if there is one. */
-  leave(endpoint: string, error: ClientError): void {
-    this.streams.doubt()
+  /** Records the failure of a server, and switches to another if there is one. */
+  failOver(endpoint: string, error: ClientError): void {
+    this.streams.allowRetry()
     const before = this.endpoints.current
-    this.endpoints.failed(endpoint)
-    // The lean clients of a member that has failed would all ask the next one in the same second.
-    if (!this.hasRenewed || this.endpoints.haveAllFailed) this.doubtMembers()
+    this.endpoints.markFailed(endpoint)
+    // Lean clients skip this sync. Otherwise all clients of a failed member would query the next one in the same second.
+    if (!this.hasRenewed || this.endpoints.haveAllFailed) this.scheduleMemberSync()
     const { current } = this.endpoints
     if (before === current) return
     this.settings.logger?.debug({ from: before, to: current, err: error }, 'asking another server')
-    if (this.settings.hooks.failover !== undefined) this.tell('failover', { from: before, to: current, error })
+    if (this.settings.hooks.failover !== undefined) this.callHook('failover', { from: before, to: current, error })
   }
 
-  /** Ends what is under way and closes all connections. */
+  /** Aborts the requests in progress and closes all connections. */
   async close(): Promise<void> {
-    this.#over.abort()
+    this.#shutdown.abort()
     this.leaderCheck.close()
     this.cluster.close()
-    await this.#wire.close()
+    await this.#transport.close()
   }
 
   async #run<T>(
-    ask: Ask,
+    request: Request,
     attempt: (endpoint: string, number: number, earlier: ClientError | undefined) => Promise<T>,
   ): Promise<T> {
-    if (ask.timeoutMs !== undefined) checkMs('timeoutMs', ask.timeoutMs)
-    ask.signal?.throwIfAborted()
-    if (this.#over.signal.aborted) throw closedError(true)
-    // Only a given endpoint can say which cluster the named server has to belong to.
-    if (ask.endpoint !== undefined && this.cluster.identity === undefined && !this.endpoints.isGiven(ask.endpoint))
-      await this.ask({ method: 'GET', target: MEMBERS, signal: ask.signal, timeoutMs: ask.timeoutMs, attemptsMax: 2 })
-    // Polls have a bound of their own.
+    if (request.timeoutMs !== undefined) requireTimerMs('timeoutMs', request.timeoutMs)
+    request.signal?.throwIfAborted()
+    if (this.#shutdown.signal.aborted) throw closedError(true)
+    // First learn the cluster identity from a given endpoint, so that the named server can be checked against it.
+    if (
+      request.endpoint !== undefined &&
+      this.cluster.identity === undefined &&
+      !this.endpoints.isGiven(request.endpoint)
+    )
+      await this.request({
+        method: 'GET',
+        target: MEMBERS_PATH,
+        signal: request.signal,
+        timeoutMs: request.timeoutMs,
+        attemptsMax: 2,
+      })
+    // Polls have their own limit, so they do not count here.
     if (this.#requests >= this.settings.requestsMax + this.#polls) throw busyError('requests', 'requestsMax')
     this.#requests += 1
     try {
-      return await this.#attempts(ask, attempt)
+      return await this.#attempts(request, attempt)
     } finally {
       this.#requests -= 1
     }
   }
 
   async #attempts<T>(
-    ask: Ask,
+    request: Request,
     attempt: (endpoint: string, number: number, earlier: ClientError | undefined) => Promise<T>,
   ): Promise<T> {
-    const reads = isRead(ask)
+    const reads = isRead(request)
     const { retry, timeoutMs } = this.settings
-    const attemptsMax = ask.attemptsMax ?? retry.attemptsMax
+    const attemptsMax = request.attemptsMax ?? retry.attemptsMax
     const beganMs = performance.now()
     const tried: string[] = []
     let earlier: ClientError | undefined
-    let refusal: ApiError | undefined
-    let rests = 0
+    let rejection: ApiError | undefined
+    let retries = 0
     for (let number = 1; ; number += 1) {
-      const endpoint = ask.endpoint ?? this.endpoints.pick(tried)
+      const endpoint = request.endpoint ?? this.endpoints.pick(tried)
       try {
-        const answer = await attempt(endpoint, number, earlier)
-        this.endpoints.worked(endpoint, ask.endpoint !== undefined)
-        this.#budget?.answered()
-        return answer
+        const response = await attempt(endpoint, number, earlier)
+        this.endpoints.markHealthy(endpoint, request.endpoint !== undefined)
+        this.#budget?.recordResponse()
+        return response
       } catch (thrown) {
-        ask.signal?.throwIfAborted()
-        if (this.#over.signal.aborted) throw closedError(reads)
+        request.signal?.throwIfAborted()
+        if (this.#shutdown.signal.aborted) throw closedError(reads)
         const isNeverSent =
-          thrown instanceof Stranger || tlsRefusalOf(thrown) !== undefined || this.#wire.isNeverSent(thrown)
+          thrown instanceof OtherClusterError ||
+          tlsRefusalOf(thrown) !== undefined ||
+          this.#transport.isNeverSent(thrown)
         const error = asClientError(thrown, endpoint, reads || isNeverSent, earlier)
         if (!isServersFault(error)) {
-          if (error instanceof ApiError) this.endpoints.worked(endpoint, ask.endpoint !== undefined)
+          if (error instanceof ApiError) this.endpoints.markHealthy(endpoint, request.endpoint !== undefined)
           throw error
         }
-        if (ask.waits === true && (await this.#givesWay(beganMs, ask.signal))) throw error
-        this.leave(endpoint, error)
-        const mayRepeat = error.definite || reads || ask.repeatable === true || isNeverSent
+        if (request.waits === true && (await this.#delayWatchIfBusy(beganMs, request.signal))) throw error
+        this.failOver(endpoint, error)
+        const mayRepeat = error.definite || reads || request.repeatable === true || isNeverSent
         if (!mayRepeat || attemptsMax === 1 || isStoreFull(error)) throw error
         if (!error.definite) earlier ??= error
-        if (error instanceof ApiError && isRefusal(error.sentence)) refusal = error
+        if (error instanceof ApiError && isRejectedChange(error.sentence)) rejection = error
         tried.push(endpoint)
-        const isAllTried = ask.endpoint !== undefined || tried.length >= this.endpoints.count
+        const isAllTried = request.endpoint !== undefined || tried.length >= this.endpoints.count
         if (!isAllTried) continue
-        // A dead server that happens to be asked last must not hide what the others have told the caller to wait for.
-        const verdict = isNeverSent && earlier === undefined ? (refusal ?? error) : error
-        if (number >= attemptsMax) throw verdict
-        // Every server was asked: from here on the time is bounded too, or a call would take many times its limit.
-        if (performance.now() - beganMs > (ask.timeoutMs ?? timeoutMs)) throw verdict
-        // What never reached a server has cost it nothing.
+        // If the last server was unreachable, report an earlier server's rejection instead, which is more useful to the caller.
+        const outcome = isNeverSent && earlier === undefined ? (rejection ?? error) : error
+        if (number >= attemptsMax) throw outcome
+        // All servers have been tried, so now limit the total time too. Otherwise a call could take many times its timeout.
+        if (performance.now() - beganMs > (request.timeoutMs ?? timeoutMs)) throw outcome
+        // An attempt that never reached a server does not use up the budget.
         if (!isNeverSent && this.#budget?.take() === false) throw error
-        rests += 1
-        await this.rest(ask, rests, error)
-        ask.signal?.throwIfAborted()
-        if (this.#over.signal.aborted) throw closedError(earlier === undefined)
+        retries += 1
+        await this.backOff(request, retries, error)
+        request.signal?.throwIfAborted()
+        if (this.#shutdown.signal.aborted) throw closedError(earlier === undefined)
       }
     }
   }
 
-  /** A stale answer to a read counts only if no member is fresh. Watches look after that themselves. @throws staleError: ask again. */
-  async #sendToFresh(endpoint: string, ask: Ask, attempt: number): Promise<OpenAnswer> {
-    const answer = await this.#send(endpoint, ask, attempt)
-    if (!answer.isStale || !isRead(ask) || ask.waits === true || ask.endpoint !== undefined) return answer
-    if ((ask.attemptsMax ?? this.settings.retry.attemptsMax) === 1) return answer
-    answer.body.on('error', () => {})
-    if (!(await unlessAborted(this.#freshSearch.leave(endpoint), ask.signal))) return answer
-    answer.body.destroy()
+  /**
+   * Sends a request. If a read gets a stale response and a fresh member exists, it throws `staleError` to cause a retry there. Watches
+   * handle staleness themselves.
+   */
+  async #sendToFresh(endpoint: string, request: Request, attempt: number): Promise<StreamingResponse> {
+    const response = await this.#send(endpoint, request, attempt)
+    if (!response.isStale || !isRead(request) || request.waits === true || request.endpoint !== undefined)
+      return response
+    if ((request.attemptsMax ?? this.settings.retry.attemptsMax) === 1) return response
+    response.body.on('error', () => {})
+    if (!(await unlessAborted(this.#freshSearch.switchFrom(endpoint), request.signal))) return response
+    response.body.destroy()
     throw staleError(endpoint)
   }
 
-  async #send(endpoint: string, ask: Ask, attempt: number, mayLogInAgain = true): Promise<OpenAnswer> {
+  async #send(endpoint: string, request: Request, attempt: number, mayLogInAgain = true): Promise<StreamingResponse> {
     const { credentials } = this.settings
-    credentials.followToken()
+    credentials.rereadTokenIfDue()
     const { authorization } = credentials
-    const answer = await this.#sendToOwn(endpoint, ask, attempt)
-    // Only the first time: where all members are stale, reads would hop between their pasts.
-    if (answer.index > 0 && this.endpoints.turnsStale(endpoint, answer.isStale))
-      this.leave(endpoint, staleError(endpoint))
-    if (answer.status !== 401) return answer
-    if (authorization === undefined) return { ...answer, login: 'accepted' }
+    const response = await this.#sendToOwn(endpoint, request, attempt)
+    // Fail over only when it turns stale. If all members are stale, reads would otherwise alternate between their old states.
+    if (response.index > 0 && this.endpoints.updateStale(endpoint, response.isStale))
+      this.failOver(endpoint, staleError(endpoint))
+    if (response.status !== 401) return response
+    if (authorization === undefined) return { ...response, login: 'accepted' }
     if (mayLogInAgain) credentials.rereadLogin()
-    if (!mayLogInAgain || credentials.authorization === authorization) return answer
-    await answer.body.dump()
-    return this.#send(endpoint, ask, attempt, false)
+    if (!mayLogInAgain || credentials.authorization === authorization) return response
+    await response.body.dump()
+    return this.#send(endpoint, request, attempt, false)
   }
 
-  /** @throws Stranger, unless the caller has named a given endpoint. */
-  async #sendToOwn(endpoint: string, ask: Ask, attempt: number): Promise<OpenAnswer> {
+  /** @throws OtherClusterError if the server is in another cluster, unless the call is pinned to a given endpoint. */
+  async #sendToOwn(endpoint: string, request: Request, attempt: number): Promise<StreamingResponse> {
     const { cluster } = this
-    const isChosen = ask.endpoint !== undefined && this.endpoints.isGiven(endpoint)
-    if (!isChosen && cluster.isStranger(endpoint) && !(await unlessAborted(cluster.admits(endpoint), ask.signal)))
-      throw new Stranger()
-    const answer = await this.#sendOnce(endpoint, ask, attempt)
-    if (ask.target === MEMBERS && answer.status < 500) cluster.noteMemberList(answer.identity)
-    if (cluster.matches(endpoint, answer.identity) || isChosen) return answer
-    answer.body.on('error', () => {})
-    if (await unlessAborted(cluster.accepts(endpoint, answer.identity), ask.signal)) {
-      this.doubtMembers()
-      return answer
+    const isPinned = request.endpoint !== undefined && this.endpoints.isGiven(endpoint)
+    if (!isPinned && cluster.isForeign(endpoint) && !(await unlessAborted(cluster.admits(endpoint), request.signal)))
+      throw new OtherClusterError()
+    const response = await this.#sendOnce(endpoint, request, attempt)
+    if (request.target === MEMBERS_PATH && response.status < 500) cluster.noteMemberList(response.identity)
+    if (cluster.matches(endpoint, response.identity) || isPinned) return response
+    response.body.on('error', () => {})
+    if (await unlessAborted(cluster.accepts(endpoint, response.identity), request.signal)) {
+      this.scheduleMemberSync()
+      return response
     }
-    answer.body.destroy()
-    throw new Stranger()
+    response.body.destroy()
+    throw new OtherClusterError()
   }
 
-  async #sendOnce(endpoint: string, ask: Ask, attempt: number): Promise<OpenAnswer> {
+  async #sendOnce(endpoint: string, request: Request, attempt: number): Promise<StreamingResponse> {
     const { hooks, timeoutMs } = this.settings
-    if (hooks.request === undefined) return this.#wire.send(endpoint, ask, ask.timeoutMs ?? timeoutMs, this.endpoints)
-    const { method, target } = ask
+    if (hooks.request === undefined)
+      return this.#transport.send(endpoint, request, request.timeoutMs ?? timeoutMs, this.endpoints)
+    const { method, target } = request
     const beganMs = performance.now()
     try {
-      const answer = await this.#wire.send(endpoint, ask, ask.timeoutMs ?? timeoutMs, this.endpoints)
+      const response = await this.#transport.send(endpoint, request, request.timeoutMs ?? timeoutMs, this.endpoints)
       const durationMs = performance.now() - beganMs
-      this.tell('request', {
+      this.callHook('request', {
         method,
         target,
         endpoint,
-        status: answer.status,
+        status: response.status,
         durationMs,
         attempt,
         error: undefined,
-        ...(answer.isStale && { stale: true }),
+        ...(response.isStale && { stale: true }),
       })
-      return answer
+      return response
     } catch (thrown) {
       const durationMs = performance.now() - beganMs
       const error = thrown instanceof Error ? thrown : new Error(String(thrown))
-      this.tell('request', { method, target, endpoint, status: 0, durationMs, attempt, error })
+      this.callHook('request', { method, target, endpoint, status: 0, durationMs, attempt, error })
       throw thrown
     }
   }
 }
 
-/** False as soon as the signal aborts. */
-async function unlessAborted(verdict: Promise<boolean>, signal: AbortSignal | undefined): Promise<boolean> {
+/** Resolves to the promise's result, or to false as soon as the signal aborts. */
+async function unlessAborted(outcome: Promise<boolean>, signal: AbortSignal | undefined): Promise<boolean> {
   const aborted = Promise.withResolvers<boolean>()
   using _listener = signal && addAbortListener(signal, () => aborted.resolve(false))
-  return await Promise.race([verdict, aborted.promise])
+  return await Promise.race([outcome, aborted.promise])
 }
 
-function isRead({ method }: Ask): boolean {
+function isRead({ method }: Request): boolean {
   return method === 'GET' || method === 'HEAD'
 }

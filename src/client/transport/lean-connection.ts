@@ -1,9 +1,8 @@
 /**
- * One connection of a lean client, from its handshake to its end.
+ * One connection of a lean client: its socket, handshake timeouts and state. `lean-pool.ts` assigns requests to it.
  *
- * Owns: the socket, and the limits of its handshake. Leaves to others: which request comes next (lean-pool).
- *
- * undici gets the socket only when it is ready. It would connect for one request, and close the connection if that one has given up meanwhile.
+ * undici gets the socket only once it is connected. By itself undici connects for a single request, and closes the connection if that
+ * request has timed out meanwhile.
  */
 
 import type { Socket } from 'node:net'
@@ -11,68 +10,68 @@ import { Client, type Dispatcher, errors } from 'undici'
 import { CONNECT_MS_MAX } from '../options.ts'
 import type { Connector } from './connector.ts'
 
-/** A connection without a request is closed after so long. Milliseconds. */
+/** An idle connection is closed after this time. */
 export const IDLE_MS_MAX = 30_000
 
 /** The connection ended before the request was written. */
-export class ClosedEarly extends errors.UndiciError {
+export class ClosedEarlyError extends errors.UndiciError {
   override readonly message = 'other side closed'
 }
 
 export class LeanConnection {
-  /** `streaming`: the caller reads a long answer at its own pace. */
+  /** `streaming` means that the caller is reading a long response at its own pace. */
   state: 'connecting' | 'idle' | 'busy' | 'streaming' | 'closed' = 'connecting'
-  hasAnswered = false
+  hasResponded = false
   readonly #origin: string
-  readonly #changed: (failure?: Error) => void
+  readonly #onChange: (failure?: Error) => void
   #socket: Socket | undefined
   #client: Client | undefined
   #timer: NodeJS.Timeout | undefined
 
-  /** @param changed It is ready or closed. With a failure: it could not be made, or not in time. */
-  constructor(origin: string, changed: (failure?: Error) => void) {
+  /** @param onChange Called when the connection is ready or closed, or with an error if connecting failed or timed out. */
+  constructor(origin: string, onChange: (failure?: Error) => void) {
     this.#origin = origin
-    this.#changed = changed
+    this.#onChange = onChange
   }
 
-  /** undici holds a request back for a turn of the event loop. */
+  /** Whether undici has a request that it has not written yet. It delays each by one iteration of the event loop. */
   get hasUnsent(): boolean {
     return (this.#client?.stats.pending ?? 0) > 0
   }
 
-  /** @param handshakeMsMax A server that has taken the TCP connection may be only busy, and gets so long for TLS. */
+  /** @param handshakeMsMax The longer timeout for TLS, since a server that has accepted the TCP connection may only be busy. */
   open(connector: Connector, handshakeMsMax: number): void {
     const { protocol, host, hostname, port } = new URL(this.#origin)
-    const overdue = (): void => {
+    const onTimeout = (): void => {
       const error = new errors.ConnectTimeoutError(
         `Connect Timeout Error (attempted address: ${host}, timeout: ${CONNECT_MS_MAX}ms)`,
       )
       if (this.#socket?.connecting === true) this.#end(error)
       else {
-        this.#after(Math.max(0, handshakeMsMax - CONNECT_MS_MAX), this.close)
-        this.#changed(error)
+        this.#setTimer(Math.max(0, handshakeMsMax - CONNECT_MS_MAX), this.close)
+        this.#onChange(error)
       }
     }
     connector(
       { protocol, host, hostname: hostname.replace(/^\[|\]$/g, ''), port },
-      (error, socket) => (error === null ? this.#ready(socket) : this.#end(error)),
+      (error, socket) => (error === null ? this.#onConnected(socket) : this.#end(error)),
       (socket) => {
         this.#socket = socket
         if (this.state === 'closed') socket.destroy()
-        else this.#after(CONNECT_MS_MAX, overdue)
+        else this.#setTimer(CONNECT_MS_MAX, onTimeout)
       },
     )
   }
 
-  /** @throws ClosedEarly; what undici throws. */
+  /** @throws ClosedEarlyError, or undici's error. */
   request(options: Dispatcher.RequestOptions): Promise<Dispatcher.ResponseData> {
     this.state = 'busy'
-    this.#client ??= this.#handOver(this.#socket as Socket)
+    this.#client ??= this.#createClient(this.#socket as Socket)
     // By default undici closes the connection after a HEAD.
     return this.#client.request({ ...options, reset: false })
   }
 
-  /** Resolves when all of the answer has arrived, or the connection has ended. */
+  /** Resolves when the whole response has arrived, or the connection has ended. */
   async drained(): Promise<void> {
     const client = this.#client
     if (client === undefined || client.stats.size === 0) return
@@ -87,28 +86,30 @@ export class LeanConnection {
     this.#end()
   }
 
-  #ready(socket: Socket): void {
+  #onConnected(socket: Socket): void {
     this.#socket = socket.on('error', () => {})
     if (this.state === 'closed') socket.destroy()
     else {
-      // What a server says unasked is its goodbye.
+      // Unsolicited data means that the server is closing the connection.
       socket.once('close', () => this.#end()).on('readable', this.close)
       socket.unref?.()
-      this.#after(IDLE_MS_MAX, this.close)
+      this.#setTimer(IDLE_MS_MAX, this.close)
       this.state = 'idle'
-      this.#changed()
+      this.#onChange()
     }
   }
 
-  #handOver(socket: Socket): Client {
+  #createClient(socket: Socket): Client {
     clearTimeout(this.#timer)
     socket.off('readable', this.close).ref?.()
-    let asked = 0
+    let connects = 0
     return new Client(this.#origin, {
       allowH2: false,
       keepAliveTimeout: IDLE_MS_MAX,
       connect: (_target, done) =>
-        queueMicrotask(() => (asked++ > 0 || socket.destroyed ? done(new ClosedEarly(), null) : done(null, socket))),
+        queueMicrotask(() =>
+          connects++ > 0 || socket.destroyed ? done(new ClosedEarlyError(), null) : done(null, socket),
+        ),
     })
   }
 
@@ -117,11 +118,11 @@ export class LeanConnection {
     this.state = 'closed'
     clearTimeout(this.#timer)
     this.#socket?.destroy()
-    this.#changed(failure)
+    this.#onChange(failure)
   }
 
-  #after(ms: number, act: () => void): void {
+  #setTimer(ms: number, callback: () => void): void {
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(act, ms).unref()
+    this.#timer = setTimeout(callback, ms).unref()
   }
 }

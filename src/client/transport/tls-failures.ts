@@ -1,10 +1,9 @@
 /**
- * Turns OpenSSL's errors into sentences that say what to do.
- *
- * Owns: recognizing a refused client certificate, a server certificate that cannot be verified, and a server without TLS.
+ * Turns OpenSSL errors into messages with advice: for a rejected client certificate, a server certificate that cannot be verified, and a
+ * server without TLS.
  */
 
-/** What the user of this program calls the settings that cure a TLS failure. */
+/** The names of the settings that error messages recommend to the user. */
 interface TlsOptionNames {
   readonly ca: string
   /** The client certificate and its key. */
@@ -13,8 +12,8 @@ interface TlsOptionNames {
 
 let names: TlsOptionNames = { ca: 'the option tls.ca, as PEM text', cert: 'the options tls.cert and tls.key' }
 
-/** For a program whose users set flags, not the client's options. It holds for the whole process, so that logs get it too. */
-export function nameTlsOptions(given: TlsOptionNames): void {
+/** Sets those names for a program whose users set flags instead of client options. It applies process-wide, so that logs use them too. */
+export function setTlsOptionNames(given: TlsOptionNames): void {
   names = given
 }
 
@@ -22,8 +21,8 @@ export function nameTlsOptions(given: TlsOptionNames): void {
 const UNKNOWN_CA =
   /^(UNABLE_TO_VERIFY_LEAF_SIGNATURE|UNABLE_TO_GET_ISSUER_CERT(_LOCALLY)?|DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|CERT_SIGNATURE_FAILURE)$/
 
-/** Go's names of the alerts by which a server refuses a client for its certificate, or for having none. */
-const REFUSALS: Readonly<Record<string, string>> = {
+/** The TLS alerts with which a server rejects a bad or missing client certificate, mapped to Go's names for them. */
+const CERTIFICATE_ALERTS: Readonly<Record<string, string>> = {
   CERTIFICATE_REQUIRED: 'certificate required',
   BAD_CERTIFICATE: 'bad certificate',
   UNSUPPORTED_CERTIFICATE: 'unsupported certificate',
@@ -35,31 +34,31 @@ const REFUSALS: Readonly<Record<string, string>> = {
 }
 
 /**
- * The alert by which a server refused this side's certificate, e.g. `certificate required`; else undefined. With TLS 1.3 it comes when
- * this side takes the connection for made and has sent a request on it; the server has read nothing of that.
+ * The alert with which a server rejected our certificate, such as `certificate required`, or undefined. With TLS 1.3 it arrives after the
+ * client has finished the handshake and sent a request, which the server has not read.
  */
-export function refusalOf(thrown: unknown): string | undefined {
+export function certificateAlertOf(thrown: unknown): string | undefined {
   const [, name = ''] = /^ERR_SSL_.*_ALERT_(\w+)$/.exec(codeOf(thrown)) ?? []
-  return Object.hasOwn(REFUSALS, name) ? REFUSALS[name] : undefined
+  return Object.hasOwn(CERTIFICATE_ALERTS, name) ? CERTIFICATE_ALERTS[name] : undefined
 }
 
-/** Whether a server answered without TLS where TLS was spoken to it. */
-export function isPlain(thrown: unknown): boolean {
+/** Whether the server responded to a TLS handshake in plaintext. */
+export function isPlaintextServer(thrown: unknown): boolean {
   return codeOf(thrown) === 'ERR_SSL_WRONG_VERSION_NUMBER'
 }
 
-/** Whether the server's certificate is signed by no CA that this side trusts. */
+/** Whether the server's certificate is signed by an untrusted CA. */
 export function isUnknownCa(thrown: unknown): boolean {
   return UNKNOWN_CA.test(codeOf(thrown))
 }
 
-/** What went wrong and what to do, to follow the name of the server. Undefined: it is no known failure of TLS. */
-export function tlsSentence(thrown: unknown): string | undefined {
-  const refusal = refusalOf(thrown)
-  if (refusal !== undefined)
-    return `it requires a client certificate that it trusts (${refusal}): give one with ${names.cert}`
-  if (isPlain(thrown)) return 'it does not use TLS: write http:// instead of https://'
-  // Node.js's own message advises one of its flags, which is rarely the cure.
+/** Describes the problem and its fix, as text to follow the server's name. Undefined if it is not a known TLS failure. */
+export function describeTlsFailure(thrown: unknown): string | undefined {
+  const alert = certificateAlertOf(thrown)
+  if (alert !== undefined)
+    return `it requires a client certificate that it trusts (${alert}): give one with ${names.cert}`
+  if (isPlaintextServer(thrown)) return 'it does not use TLS: write http:// instead of https://'
+  // Node.js's own message recommends one of its flags, which is rarely the right fix.
   if (isUnknownCa(thrown))
     return `its certificate is signed by an unknown CA: give the CA's certificate with ${names.ca}`
   const code = codeOf(thrown)

@@ -1,24 +1,23 @@
 /**
- * How long a poll may wait.
+ * Adapts the timeout of long polls to the write rate, so that an idle watch stays within a busy server's history.
  *
- * Owns: keeping watches inside the history of a busy server. A poll that found nothing is begun anew where the server stood when
- * it began, and by then the store may have gone on further than etcd's thousand events: the history would be lost though
- * nothing of interest happened (etcd issue 2047).
+ * After an empty poll, the next resumes at the index at which the empty one began. If more than etcd's 1,000 events happened meanwhile,
+ * that index is gone, although nothing relevant changed (etcd issue 2047).
  */
 
-/** The first polls, until it is known how fast the store goes. Milliseconds. */
+/** The shortest timeout. It is also used until the write rate is known. */
 const POLL_MS_MIN = 1_000
-/** What may happen in the store during one poll: half of what etcd remembers. */
+/** The target number of store events during one poll: half of etcd's history. */
 const EVENTS_PER_POLL = 500
 
-/** The pace of one watch. */
+/** The poll timeout of one watch. */
 export class PollTimeout {
   readonly #pollMsMax: number
   #pollMs: number
   #index = 0
   #atMs = 0
 
-  /** @param pollMsMax that long on a quiet server. */
+  /** @param pollMsMax The timeout on a quiet server. */
   constructor(pollMsMax: number) {
     this.#pollMsMax = pollMsMax
     this.#pollMs = Math.min(POLL_MS_MIN, pollMsMax)
@@ -30,16 +29,16 @@ export class PollTimeout {
   }
 
   /**
-   * A poll has ended.
-   * @param index where the server stood when it began.
-   * @param atMs when that was.
+   * Updates the timeout after a poll has ended.
+   * @param index The store index when the poll began.
+   * @param atMs The time when it began.
    */
-  polled(index: number, atMs: number): void {
+  recordPoll(index: number, atMs: number): void {
     const events = index - this.#index
     const ms = atMs - this.#atMs
     if (this.#atMs !== 0 && ms > 0) {
-      const fitting = events > 0 ? (EVENTS_PER_POLL * ms) / events : Number.POSITIVE_INFINITY
-      const bounded = Math.min(this.#pollMsMax, Math.max(POLL_MS_MIN, fitting))
+      const idealMs = events > 0 ? (EVENTS_PER_POLL * ms) / events : Number.POSITIVE_INFINITY
+      const bounded = Math.min(this.#pollMsMax, Math.max(POLL_MS_MIN, idealMs))
       this.#pollMs = Math.min(bounded, this.#pollMs * 2)
     }
     this.#index = index

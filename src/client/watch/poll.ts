@@ -1,82 +1,80 @@
 /**
- * One long poll.
+ * One long poll for a single event, with a timeout.
  *
- * Owns: its limit of time, and what it says of the history. Leaves to others: servers and fail-over (http), going on (watch).
- *
- * Servers without muster's streams are polled: etcd's own streams end without a word when they fall behind, and one from the past
- * delivers a single event.
+ * Servers without muster's event stream are polled. etcd's own streams are not used: they end silently when the reader falls behind, and
+ * deliver only one event if they start at a past index.
  */
 
 import type { ClientError } from '../errors.ts'
-import { badAnswer, type EventJson, parseEvent } from '../keys/node.ts'
+import { badResponseError, type EventJson, parseEvent } from '../keys/node.ts'
 import { keyTarget } from '../keys/target.ts'
-import { checkMs } from '../options.ts'
-import { ANSWER_BYTES_MAX } from '../transport/carrier.ts'
-import { asClientError, silentError } from '../transport/failures.ts'
+import { requireTimerMs } from '../options.ts'
+import { asClientError, noResponseError } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
-import { isShort } from './history.ts'
+import { RESPONSE_BYTES_MAX } from '../transport/transport.ts'
+import { isBehind } from './history.ts'
 
-/** A poll is begun anew after this long: a server that is gone is noticed, and the index moves on. Milliseconds. */
+/** A poll is restarted after this time, which detects a dead server and advances the index. */
 export const POLL_MS_DEFAULT = 30_000
 
 export interface PollOptions {
   readonly recursive?: boolean
-  /** The first index of interest; 0: what happens from now on. */
+  /** The first index of interest. 0 means from now on. */
   readonly waitIndex: number
-  /** How long to wait. Milliseconds; 30 s by default. */
+  /** How long to wait. Default: 30 s. */
   readonly pollMs?: number | undefined
   readonly signal?: AbortSignal | undefined
-  /** A server that has not come so far does not wait at all: whether it lags, or has lost its history, is to be found out. */
+  /** If the server's index is lower than this, the poll returns at once, so that the caller can check for lag or lost history. */
   readonly knownIndex?: number | undefined
-  /** Called when a server has begun to wait that hears of changes, as far as is known; later for one that does so again. */
+  /** Called when the server starts waiting, unless it is stale or has no leader. Also called when it regains a leader. */
   readonly onWaiting?: (() => void) | undefined
 }
 
-/** What one poll found. */
-export interface Polled {
-  /** Store index when the server began to wait. No event that matches lies between `waitIndex` and this one but `event`. */
+/** The result of one poll. */
+export interface PollResult {
+  /** The store index when the server began to wait. Apart from `event`, no matching event lies between `waitIndex` and this index. */
   readonly index: number
-  /** Undefined: none in time, or the server ended the answer. */
+  /** Undefined if the poll timed out, or the server ended the response. */
   readonly event: EventJson | undefined
-  /** The server ended the answer without an event, as one does that stops. */
+  /** The server ended the response without an event, as it does when it shuts down. */
   readonly closed: boolean
 }
 
-/** The same, and which cluster it was. */
-export interface PolledThere extends Polled {
-  /** Empty when the server does not tell. */
+/** A poll result with the id of the cluster that responded. */
+export interface ClusterPollResult extends PollResult {
+  /** Empty if the server does not report it. */
   readonly clusterId: string
 }
 
-/** Waits for one event. @param path as the cluster names it. @throws ApiError; ClientError; the signal's reason. */
-export async function pollOnce(http: Http, path: string, options: PollOptions): Promise<PolledThere> {
+/** Waits for one event. @param path The full key, including any namespace. @throws ApiError; ClientError; the signal's reason. */
+export async function pollOnce(http: Http, path: string, options: PollOptions): Promise<ClusterPollResult> {
   const { recursive, waitIndex, pollMs = POLL_MS_DEFAULT, knownIndex = 0, signal, onWaiting } = options
   signal?.throwIfAborted()
-  checkMs('pollMs', pollMs)
+  requireTimerMs('pollMs', pollMs)
   const endPoll = http.beginPoll()
-  const over = new AbortController()
-  const end = (): void => over.abort()
+  const abortController = new AbortController()
+  const end = (): void => abortController.abort()
   signal?.addEventListener('abort', end, { once: true })
   let timer: NodeJS.Timeout | undefined
-  let endLook = (): void => {}
-  let left: ClientError | undefined
+  let endLeaderCheck = (): void => {}
+  let failoverError: ClientError | undefined
   try {
     const target = keyTarget(path, { wait: true, recursive, waitIndex: waitIndex === 0 ? undefined : waitIndex })
-    const ask = { method: 'GET', target, signal: over.signal, bodyTimeoutMs: 0, waits: true } as const
-    const { index, clusterId, body, endpoint, isStale } = await http.open(ask)
-    if (isShort(index, knownIndex)) {
+    const request = { method: 'GET', target, signal: abortController.signal, bodyTimeoutMs: 0, waits: true } as const
+    const { index, clusterId, body, endpoint, isStale } = await http.open(request)
+    if (isBehind(index, knownIndex)) {
       body.on('error', () => {}).destroy()
       return { index, event: undefined, closed: false, clusterId }
     }
-    endLook = http.leaderCheck.begin(endpoint, {
-      left: (error) => {
-        left = error
+    endLeaderCheck = http.leaderCheck.begin(endpoint, {
+      onLeaderless: (error) => {
+        failoverError = error
         end()
       },
-      led: () => onWaiting?.(),
-      unanswered: () => {
+      onLeaderBack: () => onWaiting?.(),
+      onUnreachable: () => {
         if (http.endpoints.current === endpoint) return
-        left = silentError(endpoint)
+        failoverError = noResponseError(endpoint)
         end()
       },
     })
@@ -85,17 +83,17 @@ export async function pollOnce(http: Http, path: string, options: PollOptions): 
     try {
       timer = setTimeout(end, pollMs)
       body.setEncoding('utf8')
-      for await (const piece of body) {
-        text += String(piece)
-        if (text.length > ANSWER_BYTES_MAX) throw badAnswer('no event: it is too large')
+      for await (const chunk of body) {
+        text += String(chunk)
+        if (text.length > RESPONSE_BYTES_MAX) throw badResponseError('no event: it is too large')
       }
     } catch (error) {
       signal?.throwIfAborted()
-      if (left !== undefined) throw left
-      if (over.signal.aborted) return { index, event: undefined, closed: false, clusterId }
-      const cut = asClientError(error, endpoint, true)
-      http.leave(endpoint, cut)
-      throw cut
+      if (failoverError !== undefined) throw failoverError
+      if (abortController.signal.aborted) return { index, event: undefined, closed: false, clusterId }
+      const clientError = asClientError(error, endpoint, true)
+      http.failOver(endpoint, clientError)
+      throw clientError
     }
     const closed = text.trim() === ''
     return { index, event: closed ? undefined : parseEvent(text, true), closed, clusterId }
@@ -104,7 +102,7 @@ export async function pollOnce(http: Http, path: string, options: PollOptions): 
     throw error
   } finally {
     endPoll()
-    endLook()
+    endLeaderCheck()
     clearTimeout(timer)
     signal?.removeEventListener('abort', end)
   }

@@ -1,6 +1,6 @@
-/** What a client knows of whether its servers have streams of events. They may be upgraded while it runs. */
+/** Tracks whether a client's servers support event streams. That can change, since they may be upgraded while it runs. */
 
-/** After so long a server that had none is asked again. Milliseconds. */
+/** After a server without streams, they are tried again after this time. */
 const RETRY_MS = 60_000
 
 export class StreamSupport {
@@ -12,7 +12,7 @@ export class StreamSupport {
     this.#isWanted = isWanted
   }
 
-  /** The last attempt succeeded. */
+  /** Whether the last attempt to open a stream succeeded. */
   get works(): boolean {
     return this.#works
   }
@@ -21,13 +21,13 @@ export class StreamSupport {
     return this.#isWanted && (this.#refusedAtMs === undefined || performance.now() - this.#refusedAtMs > RETRY_MS)
   }
 
-  tried(works: boolean): void {
+  recordAttempt(works: boolean): void {
     this.#works = works
     this.#refusedAtMs = works ? undefined : performance.now()
   }
 
-  /** A connection broke, so another server or another release may answer next. */
-  doubt(): void {
+  /** Allows another attempt at once. After a broken connection, another server or a newer release may respond. */
+  allowRetry(): void {
     this.#refusedAtMs = undefined
   }
 }

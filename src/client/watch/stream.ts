@@ -1,43 +1,41 @@
 /**
- * One stream of events from a muster.
- *
- * Owns: its lines, noticing that it has gone silent, and telling a server without streams from one that fails. Leaves to others: servers and
- * fail-over (http), going on (watch).
+ * Reads one event stream from a muster server. It parses the lines, detects a silent server, and distinguishes a server without streams
+ * from one that fails.
  */
 
 import { STREAM_KEYS_MAX } from '../../api.ts'
 import { ApiError, type ClientError } from '../errors.ts'
-import { badAnswer, type ChangeJson } from '../keys/node.ts'
-import { encode } from '../keys/target.ts'
-import { ANSWER_BYTES_MAX, type OpenAnswer } from '../transport/carrier.ts'
-import { asClientError, silentError, staleError } from '../transport/failures.ts'
+import { badResponseError, type ChangeJson } from '../keys/node.ts'
+import { encodeQuery } from '../keys/target.ts'
+import { asClientError, noResponseError, staleError } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
-import { isShort, type Position } from './history.ts'
+import { RESPONSE_BYTES_MAX, type StreamingResponse } from '../transport/transport.ts'
+import { isBehind, type Position } from './history.ts'
 import type { PollOptions } from './poll.ts'
 
-/** The server is asked for a sign of life three times within a poll's time, but within these bounds. Milliseconds. */
+/** Limits for the requested heartbeat interval, which is a third of `pollMs`. */
 const HEARTBEAT_MS = { min: 100, max: 5_000, leanMax: 6_000 } as const
-/** A server that sends nothing for so long is left. That leaves a second of the ten within which watchers move on. */
+/** The client fails over after this much silence. That leaves one second of the ten within which a watch should have moved. */
 const SILENT_MS_MAX = 9_000
-/** After a pause of this process, timers run before the lines are read that came meanwhile. */
-const LAST_LOOK_MS = 20
+/** Extra time before a server counts as silent. After a process pause, timers fire before the lines that arrived meanwhile are read. */
+const SILENCE_GRACE_MS = 20
 
-/** Of a request's target. A member takes 64 KiB for all of the head. */
+/** The longest request target. A member accepts 64 KiB for the request line and headers together. */
 const TARGET_CHARS_MAX = 48 * 1024
-/** Statuses that say nothing of what the server has. */
-const PASSING: ReadonlySet<number> = new Set([408, 429])
+/** Statuses that do not show whether the server supports streams. */
+const TRANSIENT_STATUSES: ReadonlySet<number> = new Set([408, 429])
 
-/** What a server has said. `index` is where the store stood when it began to answer, or later. */
-export interface Heard extends Position {
+/** One update from a stream or poll. `index` is the store index when the response began, or a later one. */
+export interface WatchUpdate extends Position {
   readonly events: readonly ChangeJson[]
-  /** No event up to here is left out. 0: it does not say. */
+  /** All events up to this index have been delivered. 0 if unknown. */
   readonly seenTo: number
 }
 
-/** The server has answered that it has no such streams. */
+/** The server does not support event streams. */
 export class NoStreams extends Error {
   override readonly name = 'NoStreams'
-  /** It has them, but not for so many keys at once. */
+  /** The server supports streams, but not for this many keys at once. */
   readonly isTooLong: boolean
 
   constructor(isTooLong = false) {
@@ -59,136 +57,139 @@ export function streamTarget(
   const heartbeatMs = Math.round(
     Math.min(isLean ? HEARTBEAT_MS.leanMax : HEARTBEAT_MS.max, Math.max(HEARTBEAT_MS.min, pollMs / 3)),
   )
-  const keys = paths.map((key) => encode({ key })).join('&')
+  const keys = paths.map((key) => encodeQuery({ key })).join('&')
   if (paths.length > STREAM_KEYS_MAX || keys.length > TARGET_CHARS_MAX) throw new NoStreams(true)
-  return `/muster/v1/events?${keys}&${encode({ recursive, waitIndex, heartbeatMs })}`
+  return `/muster/v1/events?${keys}&${encodeQuery({ recursive, waitIndex, heartbeatMs })}`
 }
 
 /**
- * Yields the head of the answer, and then each line, until the stream ends or goes silent.
+ * Yields an update for the response headers, then one for each line, until the stream ends or goes silent.
  *
- * @param paths as the cluster names them. @returns whether the server ended it. @throws NoStreams; ApiError; ClientError; the signal's reason.
+ * @param paths Full keys, including any namespace.
+ * @returns whether the server ended the stream.
+ * @throws NoStreams; ApiError; ClientError; the signal's reason.
  */
 export async function* streamOnce(
   http: Http,
   paths: readonly string[],
   options: StreamOptions,
-): AsyncGenerator<Heard, boolean, void> {
+): AsyncGenerator<WatchUpdate, boolean, void> {
   const { pollMs, knownIndex = 0, signal, onWaiting } = options
   signal?.throwIfAborted()
   const endPoll = http.beginPoll()
-  const over = new AbortController()
-  const end = (): void => over.abort()
+  const abortController = new AbortController()
+  const end = (): void => abortController.abort()
   signal?.addEventListener('abort', end, { once: true })
-  let endLook = (): void => {}
-  let left: ClientError | undefined
-  let answer: OpenAnswer | undefined
+  let endLeaderCheck = (): void => {}
+  let failoverError: ClientError | undefined
+  let response: StreamingResponse | undefined
   try {
-    answer = await open(http, streamTarget(paths, options, http.settings.lean), over.signal)
-    const { index, clusterId, body, endpoint } = answer
+    response = await openStream(http, streamTarget(paths, options, http.settings.lean), abortController.signal)
+    const { index, clusterId, body, endpoint } = response
     body.on('error', () => {})
     yield { index, clusterId, events: [], seenTo: 0 }
-    if (isShort(index, knownIndex)) return false
-    endLook = http.leaderCheck.begin(endpoint, {
-      left: (error) => {
-        left = error
+    if (isBehind(index, knownIndex)) return false
+    endLeaderCheck = http.leaderCheck.begin(endpoint, {
+      onLeaderless: (error) => {
+        failoverError = error
         end()
       },
-      led: () => onWaiting?.(),
+      onLeaderBack: () => onWaiting?.(),
     })
-    // A reader that never comes back leaves this generator at a `yield`. The checks would then outlive the watch, and keep the process alive.
-    body.once('close', endLook)
+    // An abandoned generator stays suspended at a `yield`. Without this, its leader checks would keep the process alive.
+    body.once('close', endLeaderCheck)
     const silentMs = Math.min(SILENT_MS_MAX, Math.max(pollMs, 3 * HEARTBEAT_MS.min))
     const onSilent = (): void => {
-      http.leave(endpoint, silentError(endpoint))
+      http.failOver(endpoint, noResponseError(endpoint))
       end()
     }
-    for await (const line of linesOf(answer, silentMs, onSilent)) {
+    for await (const line of linesOf(response, silentMs, onSilent)) {
       const { index: seenTo, events, isStale, membersChanged } = parseLine(line)
-      if (membersChanged) http.doubtMembers()
-      const isNews = http.endpoints.turnsStale(endpoint, isStale)
-      // Where there is no better server, what this one still hears is better than nothing.
-      if (isNews || (isStale && http.endpoints.current !== endpoint)) throw staleError(endpoint)
+      if (membersChanged) http.scheduleMemberSync()
+      const turnedStale = http.endpoints.updateStale(endpoint, isStale)
+      // Move on if the server has just turned stale or another is in use. Otherwise stay, since no better server is known.
+      if (turnedStale || (isStale && http.endpoints.current !== endpoint)) throw staleError(endpoint)
       if (isStale) options.onStale?.(staleError(endpoint))
       else if (!http.endpoints.isLeaderless(endpoint)) onWaiting?.()
       yield { index: Math.max(index, seenTo), clusterId, events, seenTo }
-      // A lean client keeps its stream where its requests go.
+      // A lean client moves its stream to the server that gets its requests.
       if (http.hasRenewed && http.endpoints.current !== endpoint) return false
     }
     return true
   } catch (error) {
     signal?.throwIfAborted()
-    if (left !== undefined) throw left
-    if (answer === undefined) throw error
-    if (over.signal.aborted) return false
-    const cut = asClientError(error, answer.endpoint, true)
-    http.leave(answer.endpoint, cut)
-    throw cut
+    if (failoverError !== undefined) throw failoverError
+    if (response === undefined) throw error
+    if (abortController.signal.aborted) return false
+    const clientError = asClientError(error, response.endpoint, true)
+    http.failOver(response.endpoint, clientError)
+    throw clientError
   } finally {
-    answer?.body.destroy()
+    response?.body.destroy()
     endPoll()
-    endLook()
+    endLeaderCheck()
     signal?.removeEventListener('abort', end)
   }
 }
 
-async function open(http: Http, target: string, signal: AbortSignal): Promise<OpenAnswer> {
-  let answer: OpenAnswer
+async function openStream(http: Http, target: string, signal: AbortSignal): Promise<StreamingResponse> {
+  let response: StreamingResponse
   try {
-    answer = await http.open({ method: 'GET', target, signal, bodyTimeoutMs: 0, waits: true })
+    response = await http.open({ method: 'GET', target, signal, bodyTimeoutMs: 0, waits: true })
   } catch (error) {
-    // Not in the words of the keys API: etcd, or a proxy that lets only /v2 through.
-    if (!(error instanceof ApiError && error.code === 0 && error.status < 500) || PASSING.has(error.status)) throw error
+    // A 4xx without an API error code means no streams: the server is etcd, or a proxy that allows only /v2.
+    if (!(error instanceof ApiError && error.code === 0 && error.status < 500) || TRANSIENT_STATUSES.has(error.status))
+      throw error
     if (error.status === 414 || error.status === 431) throw new NoStreams(true)
-    http.streams.tried(false)
+    http.streams.recordAttempt(false)
     throw new NoStreams()
   }
-  http.streams.tried(answer.clusterId !== '')
-  if (answer.clusterId !== '') return answer
-  answer.body.on('error', () => {}).destroy()
+  http.streams.recordAttempt(response.clusterId !== '')
+  if (response.clusterId !== '') return response
+  response.body.on('error', () => {}).destroy()
   throw new NoStreams()
 }
 
-/** @param onSilent is called when nothing comes for so long. The time in which the reader is busy does not count. */
+/** @param onSilent Called if no data arrives for `silentMs`. Time during which the reader is busy does not count. */
 async function* linesOf(
-  { body }: OpenAnswer,
+  { body }: StreamingResponse,
   silentMs: number,
   onSilent: () => void,
 ): AsyncGenerator<string, void, void> {
-  const lookOnceMore = (): void => {
-    timer = setTimeout(onSilent, LAST_LOOK_MS)
+  const startGracePeriod = (): void => {
+    timer = setTimeout(onSilent, SILENCE_GRACE_MS)
   }
-  let timer = setTimeout(lookOnceMore, silentMs)
-  let begun = ''
+  let timer = setTimeout(startGracePeriod, silentMs)
+  let partialLine = ''
   try {
-    for await (const piece of body.setEncoding('utf8') as AsyncIterable<string>) {
+    for await (const chunk of body.setEncoding('utf8') as AsyncIterable<string>) {
       clearTimeout(timer)
-      const lines = piece.split('\n')
-      lines[0] = begun + lines[0]
-      begun = lines.pop() as string
-      if (begun.length > ANSWER_BYTES_MAX) throw badAnswer('no line of events: it is too large')
+      const lines = chunk.split('\n')
+      lines[0] = partialLine + lines[0]
+      partialLine = lines.pop() as string
+      if (partialLine.length > RESPONSE_BYTES_MAX) throw badResponseError('no line of events: it is too large')
       yield* lines
-      timer = setTimeout(lookOnceMore, silentMs)
+      timer = setTimeout(startGracePeriod, silentMs)
     }
   } finally {
     clearTimeout(timer)
   }
 }
 
-interface Line {
+interface StreamLine {
   readonly index: number
   readonly events: readonly ChangeJson[]
   readonly isStale: boolean
   readonly membersChanged: boolean
 }
 
-function parseLine(line: string): Line {
+function parseLine(line: string): StreamLine {
   try {
     const { index, events, staleMs, membersChanged = false } = JSON.parse(line)
     if (typeof index === 'number' && Array.isArray(events))
       return { index, events, isStale: staleMs !== undefined, membersChanged }
   } catch (error) {
-    throw badAnswer(`not JSON: ${line.slice(0, 100)}`, error)
+    throw badResponseError(`not JSON: ${line.slice(0, 100)}`, error)
   }
-  throw badAnswer(`no line of events: ${line.slice(0, 100)}`)
+  throw badResponseError(`no line of events: ${line.slice(0, 100)}`)
 }

@@ -1,6 +1,6 @@
-/** The nodes of a view by directory, for readers that look names up part by part. */
+/** Indexes the nodes of a view as a tree of directories, for readers that look up a path segment by segment. */
 
-/** A directory. A name is in one of the two maps. */
+/** A directory. Each child is in exactly one of the two maps. */
 export interface Folder {
   readonly folders: Map<string, Folder>
   readonly values: Map<string, string>
@@ -12,7 +12,7 @@ export function emptyFolder(): Folder {
 
 export class ViewFolders {
   readonly top = emptyFolder()
-  /** How often a folder came or went. */
+  /** How many times a directory was added or removed. */
   reshapes = 0
   readonly #byPath: Map<string, Folder>
 
@@ -20,7 +20,7 @@ export class ViewFolders {
     this.#byPath = new Map([[top === '/' ? '' : top, this.top]])
   }
 
-  /** A directory comes before what is in it. @param node Undefined: it is gone. */
+  /** Adds or updates a node. A directory must be set before its contents. @param node Undefined removes the node. */
   set(path: string, node: { readonly dir: boolean; readonly value: string } | undefined): void {
     const slash = path.lastIndexOf('/')
     const parent = this.#byPath.get(path.slice(0, slash))
@@ -31,9 +31,9 @@ export class ViewFolders {
     if (folder === this.top || (folder !== undefined) === (node?.dir === true)) return
     this.reshapes += 1
     if (folder === undefined) {
-      const made = emptyFolder()
-      this.#byPath.set(path, made)
-      parent?.folders.set(name, made)
+      const created = emptyFolder()
+      this.#byPath.set(path, created)
+      parent?.folders.set(name, created)
     } else {
       this.#byPath.delete(path)
       parent?.folders.delete(name)

@@ -1,11 +1,9 @@
 /**
- * A subtree in memory.
- *
- * Owns: applying events to it, its bounds. Leaves to others: where it is read and where events come from (follow).
+ * The in-memory copy of a subtree behind a view. It applies events and enforces the size limits.
  */
 
 import type { EventJson, NodeJson } from '../keys/node.ts'
-import { treeTooLarge } from '../keys/node.ts'
+import { treeTooLargeError } from '../keys/node.ts'
 import { ViewFolders } from './view-folders.ts'
 
 /** A key or directory of a view. */
@@ -14,22 +12,25 @@ export interface ViewNode {
   readonly dir: boolean
   /** Empty for directories. */
   readonly value: string
-  /** Of directories that came with a key below them: that key's. */
+  /** For a directory that was created implicitly, the index of the key that created it. */
   readonly createdIndex: number
   readonly modifiedIndex: number
 }
 
-/** Only for views whose reader has asked. */
+/** The directory index of each view. It is built only when `foldersOf` is called. */
 const FOLDERS = new WeakMap<ReadonlyMap<string, ViewNode>, ViewFolders>()
 
-/** Beside the nodes, since programs compare and print those. */
+/** The nodes that have a TTL. This is not a field of the node, because programs compare and print nodes. */
 const EXPIRING = new WeakSet<ViewNode>()
 
 export function hasTtl(node: ViewNode): boolean {
   return EXPIRING.has(node)
 }
 
-/** The nodes of a view by directory. They move on with the view. Ask again at each one: a tree that is replaced gets new folders. */
+/**
+ * The nodes of a view as a tree of directories, kept up to date with the view. Call this for each view, since a reloaded tree gets new
+ * folders.
+ */
 export function foldersOf(top: string, nodes: ReadonlyMap<string, ViewNode>): ViewFolders {
   let folders = FOLDERS.get(nodes)
   if (folders === undefined) {
@@ -40,7 +41,7 @@ export function foldersOf(top: string, nodes: ReadonlyMap<string, ViewNode>): Vi
   return folders
 }
 
-/** Nodes by path; the root has none. */
+/** Nodes by path. The root directory `/` has no node. */
 export class ViewTree {
   readonly #top: string
   readonly #nodesMax: number
@@ -48,7 +49,7 @@ export class ViewTree {
   readonly #nodes = new Map<string, ViewNode>()
   #chars = 0
 
-  /** @param top the path that is looked at. */
+  /** @param top The path of the subtree. */
   constructor(top: string, nodesMax: number, charsMax: number) {
     this.#top = top
     this.#nodesMax = nodesMax
@@ -59,15 +60,15 @@ export class ViewTree {
     return this.#nodes
   }
 
-  /** Takes what was read instead of what is there. @param node undefined: nothing. @throws ClientError beyond the bounds. */
+  /** Replaces all nodes with the result of a read. @param node Undefined empties the tree. @throws ClientError if a limit is exceeded. */
   replace(node: NodeJson | undefined): void {
     this.#nodes.clear()
     FOLDERS.delete(this.#nodes)
     this.#chars = 0
-    if (node !== undefined) this.#take(node)
+    if (node !== undefined) this.#putTree(node)
   }
 
-  /** Applies an event. @throws ClientError beyond the bounds. */
+  /** Applies an event. @throws ClientError if a limit is exceeded. */
   apply({ action, node }: EventJson): void {
     const path = node.key ?? '/'
     if (action === 'delete' || action === 'compareAndDelete' || action === 'expire') this.#remove(path)
@@ -77,25 +78,25 @@ export class ViewTree {
     }
   }
 
-  #take(node: NodeJson): void {
+  #putTree(node: NodeJson): void {
     const { key, nodes } = node
     if (key !== undefined && key !== '/') this.#put(key, node)
-    if (nodes !== undefined) for (const each of nodes) this.#take(each)
+    if (nodes !== undefined) for (const each of nodes) this.#putTree(each)
   }
 
   #put(path: string, { dir = false, value = '', createdIndex = 0, modifiedIndex = 0, expiration }: NodeJson): void {
     const before = this.#nodes.get(path)
     const node = { path, dir, value: dir ? '' : value, createdIndex, modifiedIndex }
     if (expiration !== undefined) EXPIRING.add(node)
-    // A node keeps its place in the map, so a directory stays in front of what is in it.
+    // An updated node keeps its position in the map, so a directory stays before its contents.
     this.#nodes.set(path, node)
     FOLDERS.get(this.#nodes)?.set(path, node)
     this.#chars += node.value.length + (before === undefined ? path.length : -before.value.length)
-    if (this.#nodes.size > this.#nodesMax) throw treeTooLarge(this.#top, `${this.#nodesMax} nodes`)
-    if (this.#chars > this.#charsMax) throw treeTooLarge(this.#top, `${this.#charsMax} characters`)
+    if (this.#nodes.size > this.#nodesMax) throw treeTooLargeError(this.#top, `${this.#nodesMax} nodes`)
+    if (this.#chars > this.#charsMax) throw treeTooLargeError(this.#top, `${this.#charsMax} characters`)
   }
 
-  /** Events do not tell of directories that were made along with a key. */
+  /** Adds missing parent directories, since there are no events for directories that are created implicitly. */
   #addParents(path: string, index: number): void {
     const from = this.#top === '/' ? 1 : this.#top.length
     for (let at = path.indexOf('/', from); at > 0; at = path.indexOf('/', at + 1)) {

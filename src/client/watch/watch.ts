@@ -1,60 +1,54 @@
 /**
- * A watch that goes on for ever.
+ * An endless watch, built from a series of streams or long polls. It resumes after failures, filters events, and reports lost history.
  *
- * Owns: where it stands in the history, resuming, telling when events were lost, which events are its own. Leaves to others:
- * one stream or poll (stream, poll), servers and fail-over (http).
- *
- * It never passes over an event in silence: it begins at an index even when it begins now, and an answer moves it on only as far
- * as the server says that it has looked.
+ * It never skips an event silently. It always starts at an explicit index, and advances only as far as a server reports that it has
+ * delivered all events.
  */
 import { posix } from 'node:path'
 import { ApiError, ClientError } from '../errors.ts'
 import { type ChangeJson, type EventJson, plainEvent } from '../keys/node.ts'
 import type { Prefix } from '../keys/prefix.ts'
 import { keyTarget } from '../keys/target.ts'
-import { checkMs } from '../options.ts'
+import { requireTimerMs } from '../options.ts'
 import { errorOf } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
 import { type Position, WatchedHistory } from './history.ts'
 import { POLL_MS_DEFAULT, pollOnce } from './poll.ts'
 import { PollTimeout } from './poll-timeout.ts'
-import { type Heard, NoStreams, type StreamOptions, streamOnce } from './stream.ts'
+import { NoStreams, type StreamOptions, streamOnce, type WatchUpdate } from './stream.ts'
 
 export interface WatchOptions {
-  /** Also what is below. Hidden keys below are left out, as servers do for those who wait. */
+  /** Also watch everything below the key. Hidden keys below it are left out, as servers do for live watchers. */
   readonly recursive?: boolean
-  /** The first index wanted: one more than that of what you have read. 0 or none: what happens from now on. */
+  /** The first index to deliver: one more than the index that you have read. 0 or omitted means from now on. */
   readonly from?: number | undefined
   /**
-   * What you have read, instead of `from`: an answer of this client. Then it is noticed as well when that history is gone though
-   * nobody says so: the store came back without its data, or another cluster answers.
+   * An earlier result of this client, instead of `from`. The watch then also detects a store that has lost its data, or another cluster,
+   * for which servers report no error.
    */
   readonly after?: Position | undefined
-  /**
-   * A silent stream or a poll is begun anew after this long at most: a server that is gone is noticed then.
-   * Milliseconds; 30 s by default.
-   */
+  /** A silent stream or a poll is restarted after this time at the latest, which detects a dead server. Default: 30 s. */
   readonly pollMs?: number | undefined
   readonly signal?: AbortSignal | undefined
   /**
-   * Called with each failure that is got over, and with undefined whenever a server answers: for those who say that what they
-   * show may be old. Should be quick and never throw.
+   * Called with each error that is retried, and with undefined whenever a server responds. Use it to mark data as stale. It should be
+   * quick, and must not throw.
    */
   readonly onContact?: ((failure: ClientError | undefined) => void) | undefined
 }
 
-/** What a watch yields. */
+/** An item that a watch yields. */
 export type Watched =
   | { readonly kind: 'event'; readonly event: EventJson; readonly index: number }
   /**
-   * Events were lost: the history no longer reaches back, the store has lost its data, or another cluster answers under these
-   * addresses. What follows comes after `index`: read everything again, with `quorum`, so that what you read is not older.
+   * Events were lost: the history no longer reaches back far enough, the store has lost its data, or another cluster responds. The watch
+   * continues after `index`. Read everything again with `quorum`, so that the data is not older than that.
    */
   | { readonly kind: 'resync'; readonly index: number }
 
-/** Several events at a time, or none. */
-export type Batch =
-  /** `index`: every event up to there has been yielded. */
+/** A batch of zero or more events, or a resync. */
+export type WatchBatch =
+  /** All events up to `index` have now been yielded. */
   | { readonly kind: 'events'; readonly events: readonly ChangeJson[]; readonly index: number }
   | Extract<Watched, { readonly kind: 'resync' }>
 
@@ -76,35 +70,35 @@ export async function* watchKey(
   }
 }
 
-/** The watch behind `watch` and `follow`. @throws NoStreams for several paths, where the servers can only be polled. */
+/** The watch loop behind `watch` and `follow`. @throws NoStreams for several paths if the servers support only long polls. */
 export async function* watchBatches(
   http: Http,
   prefix: Prefix,
   paths: readonly string[],
   options: WatchOptions,
-): AsyncGenerator<Batch, void, void> {
+): AsyncGenerator<WatchBatch, void, void> {
   const { recursive = false, pollMs = POLL_MS_DEFAULT, after, signal, onContact } = options
-  checkMs('pollMs', pollMs)
+  requireTimerMs('pollMs', pollMs)
   const pollTimeout = new PollTimeout(pollMs)
-  const fulls = paths.map((path) => cleaned(prefix.full(path)))
-  const [full = '/'] = fulls
-  const isOver = (): boolean => http.interruption(signal) !== undefined
-  const rest = (failures: number, error: ClientError): Promise<void> =>
-    http.rest({ method: 'GET', target: keyTarget(full, { wait: true }), signal }, failures, error)
+  const fullPaths = paths.map((path) => normalizeKeyPath(prefix.full(path)))
+  const [firstPath = '/'] = fullPaths
+  const isStopped = (): boolean => http.interruption(signal) !== undefined
+  const backOff = (failures: number, error: ClientError): Promise<void> =>
+    http.backOff({ method: 'GET', target: keyTarget(firstPath, { wait: true }), signal }, failures, error)
   const history = new WatchedHistory(after ?? { index: 0, clusterId: '' }, http.cluster.generation)
   let next = after === undefined ? (options.from ?? 0) : after.index + 1
-  /** The server at which is waited is behind, and was found to lag only. */
+  /** The current server is behind, and a linearizable read has confirmed that it only lags. */
   let lags = false
   let failures = 0
   const onWaiting = onContact === undefined ? undefined : (): void => onContact(undefined)
-  while (!isOver()) {
+  while (!isStopped()) {
     try {
       if (next === 0) {
-        const now = await positionNow(http, full, signal)
-        history.note(now)
+        const now = await positionNow(http, firstPath, signal)
+        history.observe(now)
         next = now.index + 1
       }
-      const asked = {
+      const streamOptions = {
         recursive,
         waitIndex: next,
         pollMs,
@@ -113,13 +107,13 @@ export async function* watchBatches(
         onWaiting,
         onStale: onContact,
       }
-      for await (const heard of askOnce(http, fulls, asked, pollTimeout)) {
-        if (heard === 'closed') {
+      for await (const update of streamOrPoll(http, fullPaths, streamOptions, pollTimeout)) {
+        if (update === 'closed') {
           failures += 1
-          await rest(failures, ended())
+          await backOff(failures, watchEndedError())
           break
         }
-        const verdict = await history.judge(heard, http, full, signal)
+        const verdict = await history.verify(update, http, firstPath, signal)
         lags = verdict.kind === 'lags'
         if (verdict.kind === 'gone') {
           history.restart(verdict.now)
@@ -127,94 +121,94 @@ export async function* watchBatches(
           yield { kind: 'resync', index: verdict.now.index }
           break
         }
-        const { events, seenTo, clusterId } = heard
-        history.note({ index: events.length > 0 ? seenTo : heard.index, clusterId })
+        const { events, seenTo, clusterId } = update
+        history.observe({ index: events.length > 0 ? seenTo : update.index, clusterId })
         if (seenTo === 0) continue
-        if (!heard.isLast) failures = 0
-        // From an idle answer too the index moves on with the server's, so that the history never runs away from it.
+        if (!update.isLast) failures = 0
+        // Advance even without events, so that the index does not fall out of the server's history.
         next = Math.max(next, seenTo + 1)
-        tellLag(http, paths[0] ?? '/', heard)
-        const own = events.filter(({ node }) => fulls.some((each) => isAbout(each, recursive, node.key)))
-        yield { kind: 'events', events: own.map((event) => prefix.change(event)), index: next - 1 }
+        reportLag(http, paths[0] ?? '/', update)
+        const relevant = events.filter(({ node }) => fullPaths.some((each) => affectsPath(each, recursive, node.key)))
+        yield { kind: 'events', events: relevant.map((event) => prefix.change(event)), index: next - 1 }
       }
     } catch (error) {
-      if (isOver()) return
+      if (isStopped()) return
       if (!(error instanceof ClientError)) throw error
       const isLost = error instanceof ApiError && error.code === 401
-      if (!isLost && !http.isPassing(error)) throw error
+      if (!isLost && !http.isTransient(error)) throw error
       if (isLost) {
         next = error.index + 1
         history.restart({ index: error.index, clusterId: '' })
       } else onContact?.(error)
       failures += 1
-      // A history that is lost twice in a row may be lost all the time: that must not become a tight loop.
-      if (!isLost || failures > 1) await rest(failures, error)
-      if (isLost && !isOver()) yield { kind: 'resync', index: error.index }
+      // Back off if the history is lost twice in a row, to avoid a tight loop.
+      if (!isLost || failures > 1) await backOff(failures, error)
+      if (isLost && !isStopped()) yield { kind: 'resync', index: error.index }
     }
   }
 }
 
-/** One stream, or one poll where there are no streams. `closed`: the server has ended its answer, as one does that stops. */
-async function* askOnce(
+/** Runs one stream, or one poll if streams are not supported. Yields `closed` if the server ended the response, as on shutdown. */
+async function* streamOrPoll(
   http: Http,
   paths: readonly string[],
-  asked: StreamOptions,
+  streamOptions: StreamOptions,
   pollTimeout: PollTimeout,
-): AsyncGenerator<(Heard & { readonly isLast?: boolean }) | 'closed', void, void> {
+): AsyncGenerator<(WatchUpdate & { readonly isLast?: boolean }) | 'closed', void, void> {
   try {
     if (!http.streams.isWorthTrying) throw new NoStreams()
-    if (yield* streamOnce(http, paths, asked)) yield 'closed'
+    if (yield* streamOnce(http, paths, streamOptions)) yield 'closed'
     return
   } catch (error) {
     if (!(error instanceof NoStreams) || paths.length > 1) throw error
   }
   const beganMs = performance.now()
   const { index, clusterId, event, closed } = await pollOnce(http, paths[0] ?? '/', {
-    ...asked,
+    ...streamOptions,
     pollMs: pollTimeout.pollMs,
   })
-  pollTimeout.polled(index, beganMs)
+  pollTimeout.recordPoll(index, beganMs)
   if (event === undefined) yield { index, clusterId, events: [], seenTo: index, isLast: closed }
-  else yield { index, clusterId, events: [event], seenTo: Math.max(asked.waitIndex, indexOf(event)) }
+  else yield { index, clusterId, events: [event], seenTo: Math.max(streamOptions.waitIndex, indexOf(event)) }
   if (closed) yield 'closed'
 }
 
-function tellLag(http: Http, path: string, { events, index: storeIndex }: Heard): void {
+function reportLag(http: Http, path: string, { events, index: storeIndex }: WatchUpdate): void {
   if (http.settings.hooks.watchLag === undefined) return
   for (const index of events.map(indexOf))
-    http.tell('watchLag', { path, index, behind: Math.max(0, storeIndex - index) })
+    http.callHook('watchLag', { path, index, behind: Math.max(0, storeIndex - index) })
 }
 
 export function indexOf({ node }: EventJson): number {
   return node.modifiedIndex ?? 0
 }
 
-/** Where the store stands now, from whoever may read the key. */
+/** The current store position, from a HEAD request that needs only read permission on the key. */
 async function positionNow(http: Http, path: string, signal: AbortSignal | undefined): Promise<Position> {
-  const answer = await http.ask({ method: 'HEAD', target: keyTarget(path, {}), signal })
-  const { status, index } = answer
-  if (status !== 200 && status !== 404 && index === 0) throw errorOf(answer)
-  return answer
+  const response = await http.request({ method: 'HEAD', target: keyTarget(path, {}), signal })
+  const { status, index } = response
+  if (status !== 200 && status !== 404 && index === 0) throw errorOf(response)
+  return response
 }
 
 /**
- * Whether an event concerns what is watched. The history of etcd knows hidden keys, which live watchers do not see, and 2.x
- * takes the removal of `/a` for one of all keys that begin with `/a`.
+ * Whether an event concerns the watched path. The client filters because etcd's history includes hidden keys, which live watchers do not
+ * see, and etcd 2.x reports the removal of `/a` to watchers of all keys that begin with `/a`.
  */
-export function isAbout(path: string, recursive: boolean, key: string | undefined): boolean {
+export function affectsPath(path: string, recursive: boolean, key: string | undefined): boolean {
   if (key === undefined || key === path || key === '/' || path.startsWith(`${key}/`)) return true
   if (!recursive) return false
   const below = path === '/' ? key : key.startsWith(`${path}/`) ? key.slice(path.length) : undefined
   return below !== undefined && !below.includes('/_')
 }
 
-/** The path as servers see it. */
-export function cleaned(path: string): string {
+/** Normalizes a path as the servers do. */
+export function normalizeKeyPath(path: string): string {
   const clean = posix.normalize(path.toWellFormed())
   return clean === '/' ? clean : clean.replace(/\/$/, '')
 }
 
-function ended(): ClientError {
+function watchEndedError(): ClientError {
   return new ClientError('MUSTER_CLIENT_ANSWER_CUT', 'the server ended the watch without an event', {
     definite: true,
     retriable: true,

@@ -8,7 +8,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
 import type { Dispatcher } from 'undici'
-import { Choice } from '../../client/failover/choice.ts'
+import { EndpointSelector } from '../../client/failover/endpoint-selector.ts'
 import type { Log } from '../../platform/logger.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
 import { Exchange, type ExchangePort, isWatchRequest } from '../proxy/exchange.ts'
@@ -32,13 +32,13 @@ const PROBE_MS = 3_000
 const SENT = new Set(['accept', 'authorization', 'content-type', 'content-length'])
 
 export class UpstreamCluster {
-  readonly #endpoints: Choice
+  readonly #endpoints: EndpointSelector
   readonly #upstreams: Upstreams
   readonly #port: ExchangePort
   readonly #failover: Failover
 
   constructor(urls: readonly string[], tls: UpstreamTlsTexts, log: Log) {
-    this.#endpoints = new Choice(urls, () => FAILURE_WAIT_MS)
+    this.#endpoints = new EndpointSelector(urls, () => FAILURE_WAIT_MS)
     let trust: ConnectionOptions | undefined
     this.#upstreams = new Upstreams({
       dialMsMax: DIAL_MS_MAX,
@@ -55,9 +55,9 @@ export class UpstreamCluster {
       proxyId: 'console',
       answerMsMax: ANSWER_MS_MAX,
       to: (url) => this.#upstreams.to(url).compose(withApiHeaders),
-      worked: (url) => this.#endpoints.worked(url),
+      worked: (url) => this.#endpoints.markHealthy(url),
       failed: (url, error) => {
-        if (this.#endpoints.failed(url)) log.warn({ url, reason: error.message }, 'a member could not be reached')
+        if (this.#endpoints.markFailed(url)) log.warn({ url, reason: error.message }, 'a member could not be reached')
       },
       cors: () => [],
       ended: () => {},

@@ -8,9 +8,9 @@
 import type { ConnectionOptions } from 'node:tls'
 import { Members } from '../../client/cluster/members.ts'
 import { readConnection } from '../../client/transport/connection-file.ts'
-import { type ClientTls, Credentials } from '../../client/transport/credentials.ts'
+import { ClientCredentials, type ClientTls } from '../../client/transport/credentials.ts'
 import { Http } from '../../client/transport/http.ts'
-import { Wire } from '../../client/transport/wire.ts'
+import { UndiciTransport } from '../../client/transport/undici-transport.ts'
 import type { Log } from '../../platform/logger.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
 import type { Config } from '../config/config.ts'
@@ -30,9 +30,9 @@ export function byConnection(
 ): Way {
   const sources = { auth: { connectionFile }, tls: { connectionFile } }
   const isLocal = listenClientUrls.every(({ host }) => LOOPBACK.test(host))
-  let credentials: Credentials
+  let credentials: ClientCredentials
   try {
-    credentials = new Credentials({ ...sources, logger: log })
+    credentials = new ClientCredentials({ ...sources, logger: log })
     if (credentials.authorization !== undefined && !isLocal)
       throw new RangeError(
         `whoever reaches this proxy would get the token of ${connectionFile}: listen on loopback, or remove the token`,
@@ -49,7 +49,7 @@ export function byConnection(
     remember: () => {},
     list: async (url) => {
       const options = { endpoints: [url], tls: sources.tls, timeoutMs, retry: { attemptsMax: 1 } }
-      const http = new Http(options, (settings) => new Wire(settings))
+      const http = new Http(options, (settings) => new UndiciTransport(settings))
       const listed = await new Members(http).list().finally(() => http.close())
       const members = listed.map((member) => {
         // The token must not go out in the clear because a member also listens without TLS.
@@ -70,7 +70,7 @@ export function byConnection(
       },
     },
     login: () => {
-      credentials.followToken()
+      credentials.rereadTokenIfDue()
       return isLocal ? credentials.authorization : undefined
     },
   }

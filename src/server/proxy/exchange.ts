@@ -10,7 +10,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import type { Dispatcher } from 'undici'
 import type { OwnCluster } from '../../client/failover/own-cluster.ts'
-import { Stranger } from '../../client/transport/failures.ts'
+import { OtherClusterError } from '../../client/transport/failures.ts'
 import { isFromBrowser } from '../../http/access/browsers.ts'
 import { send, sendMessage } from '../../http/response/send.ts'
 import { type ClusterIdentity, parseIdentityHeaders } from '../../platform/cluster-identity.ts'
@@ -147,10 +147,10 @@ export class Exchange implements Dispatcher.DispatchHandler {
     this.#held = held
     controller.pause()
     const isOurs = await this.#cluster?.accepts(this.#urls[this.#at] as string, seen)
-    if (!isOurs) controller.abort(new Stranger())
+    if (!isOurs) controller.abort(new OtherClusterError())
     this.#held = undefined
     if (this.#isOver) return
-    if (!isOurs) return this.onResponseError(controller, new Stranger())
+    if (!isOurs) return this.onResponseError(controller, new OtherClusterError())
     for (const tell of held) tell()
     controller.resume()
   }

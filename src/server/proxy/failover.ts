@@ -2,11 +2,11 @@
  * Moving clients away from a member that hangs, or belongs to another cluster.
  *
  * Owns: which members clients depend on, and what becomes of their requests when one is left. Leaves to others: the decision
- * (`hang-detector.ts`), the order of members (`client/failover/choice.ts`).
+ * (`hang-detector.ts`), the order of members (`client/failover/endpoint-selector.ts`).
  */
 import type { ServerResponse } from 'node:http'
-import type { Choice } from '../../client/failover/choice.ts'
-import { MEMBERS } from '../../client/failover/fetch-identity.ts'
+import type { EndpointSelector } from '../../client/failover/endpoint-selector.ts'
+import { MEMBERS_PATH } from '../../client/failover/fetch-identity.ts'
 import { OwnCluster, type OwnClusterPort } from '../../client/failover/own-cluster.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import type { Exchange, ExchangePort } from './exchange.ts'
@@ -16,7 +16,7 @@ import { type Probed, probe } from './probe.ts'
 export interface FailoverOptions extends Pick<OwnClusterPort, 'isGiven' | 'refresh'> {
   /** As it was saved by an earlier run. */
   readonly identity?: ClusterIdentity | undefined
-  readonly endpoints: Choice
+  readonly endpoints: EndpointSelector
   readonly port: Pick<ExchangePort, 'to' | 'proxyId'>
   /** How long a member may take to answer a probe, and the rest between two rounds of them. Milliseconds. */
   readonly probeMs: number
@@ -57,7 +57,7 @@ export class Failover {
   /** The members worth asking now, the best first. */
   available(): readonly string[] {
     const { endpoints } = this.#options
-    return endpoints.ordered().filter((url) => !endpoints.isAvoided(url) && !this.cluster.isStranger(url))
+    return endpoints.ordered().filter((url) => !endpoints.isAvoided(url) && !this.cluster.isForeign(url))
   }
 
   /** Starts an exchange, and looks after it until its client is answered or gone. */
@@ -85,8 +85,8 @@ export class Failover {
     const answer = await this.#probe(url, '/health')
     if (answer === undefined && url === this.#ownUrl) this.#ownUrl = undefined
     if (answer === undefined || answer.status >= 500) return false
-    if (cluster.identity === undefined || (url === this.#ownUrl && !cluster.isStranger(url))) return true
-    const listed = await this.#probe(url, MEMBERS)
+    if (cluster.identity === undefined || (url === this.#ownUrl && !cluster.isForeign(url))) return true
+    const listed = await this.#probe(url, MEMBERS_PATH)
     if (listed === undefined || !(await cluster.accepts(url, listed.identity))) return false
     this.#ownUrl = url
     return true
@@ -102,9 +102,9 @@ export class Failover {
   #leave(url: string, healthyUrl: string): void {
     const { endpoints, log } = this.#options
     log.warn({ url, healthyUrl }, 'a member fails its health checks: requests and watches go to another one')
-    endpoints.worked(healthyUrl)
+    endpoints.markHealthy(healthyUrl)
     if (endpoints.all[0] === url) endpoints.use(healthyUrl)
-    endpoints.failed(url)
+    endpoints.markFailed(url)
     for (const exchange of this.#exchanges) if (exchange.waitsAt === url) exchange.leave(healthyUrl)
   }
 }

@@ -7,7 +7,7 @@
 
 import { randomUUID } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { Choice, shuffled } from '../../client/failover/choice.ts'
+import { EndpointSelector, shuffled } from '../../client/failover/endpoint-selector.ts'
 import { IDENTIFY_HEADER } from '../../client/failover/fetch-identity.ts'
 import { Cors, type CorsOption } from '../../http/access/cors.ts'
 import { withHostCheck } from '../../http/access/host-whitelist.ts'
@@ -73,7 +73,7 @@ const SELF = '/v2/config/local/proxy'
 export class ProxyServer {
   readonly #options: ProxyServerOptions
   readonly #limits: HttpLimits
-  readonly #endpoints: Choice
+  readonly #endpoints: EndpointSelector
   readonly #upstreams: Upstreams
   readonly #membership: Membership
   readonly #failover: Failover
@@ -99,7 +99,7 @@ export class ProxyServer {
     this.#limits = { ...HTTP_LIMITS, ...options.limits }
     this.#cors = new Cors(options.cors)
     this.#held = new SharedLimit(this.#limits.bodiesBytesMax)
-    this.#endpoints = new Choice([], () => options.failureWaitMs)
+    this.#endpoints = new EndpointSelector([], () => options.failureWaitMs)
     const { dialMsMax, writeMsMax, readMsMax, tls, probeMs, identity } = options
     let isKnown = (): void => {}
     this.known = new Promise((done) => {
@@ -110,10 +110,10 @@ export class ProxyServer {
       login: options.login,
       answerMsMax: readMsMax > 0 ? Math.min(readMsMax, options.answerMsMax) : options.answerMsMax,
       to: (url) => this.#upstreams.to(url),
-      worked: (url) => this.#endpoints.worked(url),
+      worked: (url) => this.#endpoints.markHealthy(url),
       failed: (url, error) => {
         // It is we who break off then.
-        if (this.#isClosing || !this.#endpoints.failed(url)) return
+        if (this.#isClosing || !this.#endpoints.markFailed(url)) return
         log.warn({ url, reason: error.message }, 'a member could not be reached, and is skipped for a while')
         this.#membership.hurry()
       },
@@ -140,7 +140,7 @@ export class ProxyServer {
       learned: (clientUrls, peerUrls) => {
         this.#endpoints.set(shuffled(clientUrls, options.random))
         // They may have failed because they belonged to another cluster, which is now ours.
-        for (const url of clientUrls) this.#endpoints.worked(url)
+        for (const url of clientUrls) this.#endpoints.markHealthy(url)
         this.#upstreams.keep(clientUrls)
         if (clientUrls.length > 0) isKnown()
         if (peerUrls.length > 0) options.remember(peerUrls, this.#failover.cluster.identity)

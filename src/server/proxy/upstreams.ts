@@ -10,7 +10,7 @@ import type { ConnectionOptions } from 'node:tls'
 import { buildConnector, type Dispatcher, Pool } from 'undici'
 import type { ConnectionGuard } from '../../client/failover/own-cluster.ts'
 import { CONNECT_MS_MAX } from '../../client/options.ts'
-import { onceChecked } from '../../client/transport/connector.ts'
+import { withClusterCheck } from '../../client/transport/connector.ts'
 import { dnsCache } from '../../platform/dns-cache.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
 
@@ -119,7 +119,7 @@ export class Upstreams {
     }
     dnsCache
       .prepare(origin, dialMsMax || undefined)
-      .then(() => connect(target, guard ? onceChecked(guard, origin, CONNECT_MS_MAX, connected) : connected))
+      .then(() => connect(target, guard ? withClusterCheck(guard, origin, CONNECT_MS_MAX, connected) : connected))
       .catch((error: Error) => done(error, null))
   }
 

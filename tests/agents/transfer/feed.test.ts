@@ -7,7 +7,7 @@ import { Feed, type FeedSource } from '../../../src/agents/transfer/feed.ts'
 import { Retry } from '../../../src/agents/transfer/retry.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { EventJson } from '../../../src/client/keys/node.ts'
-import type { Polled, PollOptions } from '../../../src/client/watch/poll.ts'
+import type { PollOptions, PollResult } from '../../../src/client/watch/poll.ts'
 import { eventually } from '../../support/eventually.ts'
 import { cases } from '../../support/search.ts'
 
@@ -38,7 +38,7 @@ class FakeEtcd implements FeedSource {
     return this.index
   }
 
-  async poll(_path: string, { waitIndex, pollMs = 1_000, signal }: PollOptions): Promise<Polled> {
+  async poll(_path: string, { waitIndex, pollMs = 1_000, signal }: PollOptions): Promise<PollResult> {
     this.polls += 1
     this.open += 1
     this.most = Math.max(this.most, this.open)

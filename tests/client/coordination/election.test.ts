@@ -1,9 +1,9 @@
 /** Of many candidates one leads; leaders follow each other with larger tokens, and each learns of its end first. */
 import { expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../../src/client/client.ts'
+import { bootClockNowMs } from '../../../src/client/coordination/boot-clock.ts'
 import { Election, type Leader, type Standing } from '../../../src/client/coordination/election.ts'
 import { openSession } from '../../../src/client/coordination/session.ts'
-import { wakingNowMs } from '../../../src/client/coordination/waking-clock.ts'
 import { eventually } from '../../support/eventually.ts'
 import { describeOnStores } from '../../support/store-servers.ts'
 import { TcpProxy } from '../../support/tcp-proxy.ts'
@@ -143,7 +143,7 @@ describeOnStores('an election', (server) => {
   test('rejects when the session of the caller keeps too much already', async () => {
     const client = server.client()
     const session = await openSession(client, { ttl: 60 })
-    for (let at = 0; at < 1_000; at += 1) session.keep(`/kept/${at}`, wakingNowMs())
+    for (let at = 0; at < 1_000; at += 1) session.keep(`/kept/${at}`, bootClockNowMs())
     await expect(new Election(client, '/full').campaign('one', { session }).next()).rejects.toMatchObject({
       code: 'MUSTER_SESSION_FULL',
     })

@@ -11,7 +11,7 @@ import { describeOnStores } from '../../support/store-servers.ts'
 
 /** How many stand in the queue of a lock. */
 async function queued(client: MusterClient, path: string): Promise<number> {
-  return (await readQueue(client, queueDirectory('lock', path), undefined)).places.length
+  return (await readQueue(client, queueDirectory('lock', path), undefined)).entries.length
 }
 
 describeOnStores('a lock', (server) => {

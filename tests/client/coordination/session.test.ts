@@ -1,16 +1,16 @@
 /** A session is lost here before any server may remove its keys, and ends what it holds in the right order. Time is simulated. */
 
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { BootClock, bootClockNowMs } from '../../../src/client/coordination/boot-clock.ts'
 import { CoordinationError } from '../../../src/client/coordination/errors.ts'
 import { marginMs } from '../../../src/client/coordination/kept-key.ts'
 import { openSession, type Session, type SessionClient } from '../../../src/client/coordination/session.ts'
-import { WakingClock, wakingNowMs } from '../../../src/client/coordination/waking-clock.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { Found } from '../../../src/client/keys/key-options.ts'
 
 /** The machine sleeps: this clock went on by so much while the other stood still. Milliseconds. */
 let sleptMs = 0
-vi.spyOn(WakingClock.prototype, 'nowMs').mockImplementation(() => performance.now() + sleptMs)
+vi.spyOn(BootClock.prototype, 'nowMs').mockImplementation(() => performance.now() + sleptMs)
 
 const DONE = { node: {} } as Found
 
@@ -175,7 +175,7 @@ describe('a session', () => {
   test('that is closed aborts first and removes its keys then', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 9 })
-    const key = session.keep('/place', wakingNowMs())
+    const key = session.keep('/place', bootClockNowMs())
     let removedBefore = -1
     session.signal.addEventListener('abort', () => {
       removedBefore = store.count('delete')
@@ -207,7 +207,7 @@ describe('a session', () => {
   test('is lost at once with its client, which can keep nothing any more', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 86_400 })
-    const key = session.keep('/a', wakingNowMs())
+    const key = session.keep('/a', bootClockNowMs())
     store.over.abort()
     expect(session.signal.reason).toMatchObject({ code: 'MUSTER_SESSION_LOST' })
     expect(key.signal.aborted).toBe(true)
@@ -235,7 +235,7 @@ describe('a key that a session keeps', () => {
   test('is lost alone when somebody removed it, with the session when nobody answers', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 9 })
-    const [one, two] = [session.keep('/one', wakingNowMs()), session.keep('/two', wakingNowMs())]
+    const [one, two] = [session.keep('/one', bootClockNowMs()), session.keep('/two', bootClockNowMs())]
     store.refreshes = (path) => (path === '/one' ? Promise.reject(notFound()) : Promise.resolve(DONE))
     await vi.advanceTimersByTimeAsync(10_000)
     expect(one.signal.reason).toMatchObject({ code: 'MUSTER_LOCK_LOST' })
@@ -249,9 +249,11 @@ describe('a key that a session keeps', () => {
 
   test('is refused when the session is over, and when it keeps a thousand', async () => {
     const session = await openSession(new FakeStore())
-    for (let at = 0; at < 1_000; at += 1) session.keep(`/${at}`, wakingNowMs())
-    expect(() => session.keep('/more', wakingNowMs())).toThrow(expect.objectContaining({ code: 'MUSTER_SESSION_FULL' }))
+    for (let at = 0; at < 1_000; at += 1) session.keep(`/${at}`, bootClockNowMs())
+    expect(() => session.keep('/more', bootClockNowMs())).toThrow(
+      expect.objectContaining({ code: 'MUSTER_SESSION_FULL' }),
+    )
     await session.close()
-    expect(() => session.keep('/more', wakingNowMs())).toThrow(CoordinationError)
+    expect(() => session.keep('/more', bootClockNowMs())).toThrow(CoordinationError)
   })
 })

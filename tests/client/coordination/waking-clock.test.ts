@@ -1,10 +1,10 @@
 /** The clock of sessions counts sleep, and takes no coarse or wandering clock for it. */
 import { expect, test } from 'vitest'
-import { WakingClock } from '../../../src/client/coordination/waking-clock.ts'
+import { BootClock } from '../../../src/client/coordination/boot-clock.ts'
 
 function rig() {
   const world = { steadyMs: 500, uptimeMs: 90_000 }
-  const clock = new WakingClock(
+  const clock = new BootClock(
     () => world.steadyMs,
     () => world.uptimeMs,
     50,

@@ -1,7 +1,7 @@
 /** The network between a client and the store. Requests take time and overtake each other, and a process that is cut off hears nothing. */
 import { EventEmitter } from 'node:events'
 import { Readable } from 'node:stream'
-import { openAnswer } from '../../../src/client/transport/carrier.ts'
+import { sendWithRedirects } from '../../../src/client/transport/transport.ts'
 import { current, later, now } from './scheduler.ts'
 
 const latencyMs = (): number => 1 + 40 * Math.random() ** 8
@@ -17,7 +17,7 @@ export class SimWire {
   async close(): Promise<void> {}
 
   send(endpoint, ask, timeoutMs) {
-    return openAnswer(endpoint, ask.target, () => this.#request(ask, timeoutMs))
+    return sendWithRedirects(endpoint, ask.target, () => this.#request(ask, timeoutMs))
   }
 
   async #request(ask, timeoutMs) {

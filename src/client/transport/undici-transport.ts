@@ -1,0 +1,118 @@
+/**
+ * The transport for long-lived programs, built on undici. It has separate connection pools for short requests and for watches.
+ */
+
+import { Agent, type Dispatcher, errors } from 'undici'
+import { ENDPOINTS_MAX } from '../failover/endpoint-selector.ts'
+import { type Endpoints, originOf } from '../failover/endpoints.ts'
+import { type ClientSettings, CONNECT_MS_MAX } from '../options.ts'
+import { connectorOf } from './connector.ts'
+import type { ClientCredentials } from './credentials.ts'
+import { IDLE_MS_MAX } from './lean-connection.ts'
+import { LeanPool, type LeanPoolParts } from './lean-pool.ts'
+import { type Request, type StreamingResponse, sendWithRedirects, type Transport } from './transport.ts'
+
+/** Connections to the servers of one cluster. */
+export class UndiciTransport implements Transport {
+  readonly #shortAgent: Agent
+  /** Watches hold a connection while they wait, so they have their own pool and cannot starve heartbeats. */
+  readonly #watchAgent: Agent
+  /** A lean client's pools for short requests, by origin. Beyond `ENDPOINTS_MAX` the oldest is closed. */
+  readonly #leanPools = new Map<string, LeanPool>()
+  readonly #leanParts: LeanPoolParts | undefined
+  readonly #credentials: ClientCredentials
+  /** The errors of requests of which nothing was sent. */
+  readonly #neverSent = new WeakSet<object>()
+  #isClosed = false
+
+  constructor(settings: ClientSettings) {
+    const { credentials, connectionsMax, watchesMax, lean } = settings
+    const connect = connectorOf(settings, CONNECT_MS_MAX)
+    const agentOf = (connections: number): Agent =>
+      // With HTTP/2 allowed, a pool opens one connection at a time, so requests would queue behind a dead server.
+      new Agent({ allowH2: false, pipelining: 1, keepAliveTimeout: IDLE_MS_MAX, connect, connections }).on(
+        'connectionError',
+        (_origin, _targets, error) => this.#neverSent.add(error),
+      )
+    this.#shortAgent = agentOf(connectionsMax)
+    this.#watchAgent = agentOf(watchesMax)
+    if (lean) this.#leanParts = { connector: connectorOf(settings, 0), connectionsMax, neverSent: this.#neverSent }
+    this.#credentials = credentials
+  }
+
+  isNeverSent(thrown: unknown): boolean {
+    return typeof thrown === 'object' && thrown !== null && this.#neverSent.has(thrown)
+  }
+
+  send(endpoint: string, request: Request, timeoutMs: number, endpoints: Endpoints): Promise<StreamingResponse> {
+    return sendWithRedirects(endpoint, request.target, async (origin, path) => {
+      const isTrusted = origin === originOf(endpoint) || endpoints.has(origin)
+      const { statusCode: status, headers, body } = await this.#request(origin, path, request, timeoutMs, isTrusted)
+      return { status, headers, body }
+    })
+  }
+
+  closeSpareConnections(endpoint: string): void {
+    // After a recent timeout, keep one connection to each server, since another failover is likely.
+    const hasNoRecentTimeout = [...this.#leanPools.values()].every(
+      ({ timedOutAtMs }) => performance.now() - timedOutAtMs > IDLE_MS_MAX,
+    )
+    for (const [origin, pool] of this.#leanPools)
+      pool.closeSpare(hasNoRecentTimeout && origin !== originOf(endpoint) ? 0 : 1)
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    for (const pool of this.#leanPools.values()) pool.destroy()
+    await Promise.all([this.#shortAgent.destroy(), this.#watchAgent.destroy()])
+  }
+
+  #leanPoolOf(origin: string, parts: LeanPoolParts): LeanPool {
+    const pool = this.#leanPools.get(origin) ?? new LeanPool(origin, parts)
+    for (const [oldest, oldestPool] of this.#leanPools.set(origin, pool)) {
+      if (this.#leanPools.size <= ENDPOINTS_MAX) break
+      this.#leanPools.delete(oldest)
+      oldestPool.destroy()
+    }
+    return pool
+  }
+
+  /**
+   * Uses our own timeout, because undici's is up to a second late and excludes the time to connect. In undici's pools even ours takes
+   * effect only once the connection has been made or has failed, since they check the signal no sooner.
+   * @param trusted Whether credentials may be sent to this server.
+   */
+  async #request(
+    origin: string,
+    path: string,
+    request: Request,
+    timeoutMs: number,
+    trusted: boolean,
+  ): Promise<Dispatcher.ResponseData> {
+    const { form, signal, contentType = 'application/x-www-form-urlencoded' } = request
+    const { authorization, explain } = this.#credentials
+    const authHeaders =
+      trusted && request.isAnonymous !== true && authorization !== undefined ? { authorization, ...explain } : explain
+    // Pass the origin and path separately. A URL would resolve dot segments in a key, and request another path.
+    const options: Dispatcher.RequestOptions = {
+      origin,
+      path,
+      method: request.method,
+      headersTimeout: 0,
+      bodyTimeout: request.bodyTimeoutMs ?? timeoutMs,
+      headers: form === undefined ? authHeaders : { ...authHeaders, 'content-type': contentType },
+      body: form ?? null,
+    }
+    // After `close`, the request goes to a destroyed undici agent, which rejects it.
+    if (this.#leanParts !== undefined && request.waits !== true && !this.#isClosed)
+      return this.#leanPoolOf(origin, this.#leanParts).request(options, request, timeoutMs)
+    const timeout = new AbortController()
+    const timer = setTimeout(() => timeout.abort(new errors.HeadersTimeoutError()), timeoutMs)
+    options.signal = signal === undefined ? timeout.signal : AbortSignal.any([signal, timeout.signal])
+    try {
+      return await (request.waits === true ? this.#watchAgent : this.#shortAgent).request(options)
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+}
