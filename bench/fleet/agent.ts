@@ -11,7 +11,7 @@ import type { KeyStore } from '../../src/agents/register/ports.ts'
 import { drainDirectory } from '../../src/catalog/drain.ts'
 import { keysOf, type PlacedKey } from '../../src/catalog/layouts/keys.ts'
 import { type InstanceStatus, makeInstance } from '../../src/catalog/record.ts'
-import { settleAnnouncing } from '../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
 import { Members } from '../../src/client/cluster/members.ts'
 import { ClientError } from '../../src/client/errors.ts'
 import { EndpointSync } from '../../src/client/failover/endpoint-sync.ts'
@@ -26,7 +26,7 @@ import { backoffMs, pause } from '../../src/platform/backoff.ts'
 import { BareWire } from './bare-wire.ts'
 import { type Change, type FleetSpec, nowMs, PER_AGENT, serviceOf } from './spec.ts'
 
-const SETTINGS = settleAnnouncing({})
+const SETTINGS = resolveAnnounceOptions({})
 const NEVER = new AbortController().signal
 const ATTEMPTS_MAX = 20
 

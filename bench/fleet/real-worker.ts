@@ -10,13 +10,13 @@ import { SILENT } from '../../src/agents/log.ts'
 import { Agent, STORE_REQUESTS_MAX } from '../../src/agents/register/agent.ts'
 import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
 import { settleService } from '../../src/agents/register/service.ts'
-import { settleAnnouncing } from '../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { type FleetSpec, PER_AGENT, serviceOf, type Traffic } from './spec.ts'
 
 /** Agents that begin side by side. */
 const AT_ONCE = 4
-const settings = settleAnnouncing({})
+const settings = resolveAnnounceOptions({})
 
 const [spec] = (await once(process, 'message')) as [FleetSpec]
 const sockets = new Set<Socket>()

@@ -8,7 +8,7 @@
 import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as rest } from 'node:timers/promises'
-import { settleAnnouncing } from '../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
 import type { Cluster, ClusterMember } from '../cluster.ts'
 import { cpuMicros, peakResidentBytes, residentBytes } from '../cpu.ts'
 import { Readers } from '../fleet/readers.ts'
@@ -22,7 +22,7 @@ const WORKERS = 2
 /** What `muster init` sets beside TLS. Its `--enforce-login` only keeps authentication from being disabled. */
 const INIT_FLAGS = ['--require-login', '--hold-mass-expiry']
 const USERS = 1000
-const { refreshMs } = settleAnnouncing({})
+const { refreshMs } = resolveAnnounceOptions({})
 /** Shares of the whole time. After the last restart the rest of it passes, in which a lost instance would expire. */
 const SHARE = { settling: 0.05, steady: 0.4, down: 0.02, between: 0.08 } as const
 /** For the readers' answers to the last changes. Milliseconds. */

@@ -6,7 +6,7 @@
 import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as rest } from 'node:timers/promises'
-import { settleAnnouncing } from '../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
 import type { MusterClient } from '../../src/client/client.ts'
 import { cpuMicros } from '../cpu.ts'
 import { limitCpu } from '../fleet/cpu-quota.ts'
@@ -16,7 +16,7 @@ import type { Job, JobContext, Measure, Sample } from '../row.ts'
 import { enable, inBatches, tokenOf } from './tokens.ts'
 
 const INSTANCES = 2_000
-const { ttl, refreshMs } = settleAnnouncing({})
+const { ttl, refreshMs } = resolveAnnounceOptions({})
 const CUT_MS = ttl * 1000 + refreshMs
 const BACK_MS_MAX = 120_000
 const LOOK_MS = 1_000

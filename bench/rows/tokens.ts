@@ -8,7 +8,7 @@ import { OutageLog } from '../../src/agents/register/outage-log.ts'
 import { Registration } from '../../src/agents/register/registration.ts'
 import { Semaphore } from '../../src/agents/register/semaphore.ts'
 import { settleService } from '../../src/agents/register/service.ts'
-import { settleAnnouncing } from '../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
 import { MusterClient } from '../../src/entry/client.ts'
 import type { Cluster } from '../cluster.ts'
 import { cpuMicros } from '../cpu.ts'
@@ -16,7 +16,7 @@ import type { Job } from '../row.ts'
 import { BUSY_CONNECTIONS, cpuOfEach, NONE, PUTS, putsTo, shareOf } from './transactions.ts'
 
 const CLIENTS = 5000
-const SETTINGS = settleAnnouncing({})
+const SETTINGS = resolveAnnounceOptions({})
 const AT_ONCE = 100
 
 export const tokenJob: Job = {

@@ -1,11 +1,11 @@
-/** The record that an instance leaves behind when its program has crashed. It has no address, and nobody renews it. */
+/** The record that an instance leaves behind when its program has crashed. It has no address key, and is never renewed. */
 import type { ServiceInstance } from './record.ts'
 
 export const CRASH_SECONDS = 300
-/** Stands where the name of a failed check does. */
+/** The value of the `check` field that marks a crash record. */
 const CRASH = 'crash'
 
-export function crashed(instance: ServiceInstance, reason: string, since: string): ServiceInstance {
+export function toCrashRecord(instance: ServiceInstance, reason: string, since: string): ServiceInstance {
   return { ...instance, status: 'critical', check: CRASH, reason, since }
 }
 

@@ -1,31 +1,28 @@
 /**
- * A service's instances, now and as they change.
+ * Service discovery: reads the instances of a service, or follows them as they change.
  *
- * Owns: following addresses and records beside each other, putting bursts together, what stays when the store is away. Leaves to
- * others: what the keys mean (`instance-list.ts`), fail-over and lost events (the client).
- *
- * A list is only ever replaced by what a server said. When none can be asked the last one stays, marked as stale: to take
- * everybody out because the store is away would be the worst that a tool of this kind can do.
+ * Addresses and records are watched separately and merged. Only data from a server replaces a list. While no server is reachable, the last
+ * list stays and is marked as stale, because a store outage must never remove all instances.
  */
 
 import type { Keys } from '../client/keys/keys.ts'
 import { pause } from '../platform/backoff.ts'
 import { Sleeper } from '../platform/sleeper.ts'
 import { FollowedDirectory } from './followed-directory.ts'
-import { instancesIn, type LookOptions, placeOf, type ServicePlace, type Values } from './instance-list.ts'
+import { instancesIn, type LookOptions, resolveLookup, type ServiceLookup, type ValuesById } from './instance-list.ts'
 import { LateRecords } from './late-records.ts'
 import { readService } from './reading.ts'
 import type { ServiceInstance } from './record.ts'
 
-/** Nodes and characters of one service's directory. Beyond them the client gives up with `MUSTER_CLIENT_ANSWER_TOO_LARGE`. */
+/** Size limits for one service's directory. Beyond them the client fails with `MUSTER_CLIENT_ANSWER_TOO_LARGE`. */
 const NODES_MAX = 100_000
 const CHARS_MAX = 64 * 1024 * 1024
-/** Changes within this time make one list: an instance's record and its address come apart. Milliseconds. */
-const TOGETHER_MS = 10
-/** Waiting for a change has no end, but a timer must have one. Milliseconds. */
+/** Changes within this time produce one list, since an instance's record and address arrive separately. */
+const COALESCE_MS = 10
+/** The wait for a change is unlimited, but its timer needs a finite delay. */
 const SLEEP_MS = 3_600_000
 
-const NONE: Values = new Map()
+const NONE: ValuesById = new Map()
 
 export interface DiscoverOptions extends LookOptions {
   readonly signal?: AbortSignal | undefined
@@ -33,91 +30,88 @@ export interface DiscoverOptions extends LookOptions {
 
 /** The instances of a service at one moment. */
 export interface InstanceList {
-  /** Of the service. */
+  /** The name of the service. */
   readonly name: string
-  /** In the order of priority, then of ids. */
+  /** Sorted by priority, then by id. */
   readonly instances: readonly ServiceInstance[]
-  /** Store index of the newest change that it shows, or of the reading. */
+  /** The store index of the newest change in the list, or of the initial read. */
   readonly index: number
-  /** No member can confirm at present that this is current. */
+  /** True while no member can confirm that the list is current. */
   readonly stale: boolean
 }
 
-/**
- * The instances of a service now. @throws RegisterError on a name that is none; ClientError; the signal's reason.
- */
+/** Returns the current instances of a service. @throws RegisterError for an invalid name; ClientError; the signal's reason. */
 export async function discoverNow(
   client: Keys,
   name: string,
-  { signal, ...look }: DiscoverOptions = {},
+  { signal, ...lookup }: DiscoverOptions = {},
 ): Promise<InstanceList> {
-  const place = placeOf(name, look)
+  const place = resolveLookup(name, lookup)
   const { addresses, records, index, isStale } = await readService(client, place, { signal })
   return { name: place.name, instances: instancesIn(place, addresses, records), index, stale: isStale }
 }
 
 /**
- * The instances of a service, now and whenever they change, until the signal aborts or the client is closed. The first list comes
- * when the store has been read; from then on lists that are the same are not told again. While no server can be asked the last
- * list stands, and is told once more as `stale`.
+ * Yields the instances of a service after the first read and after each change, until the signal aborts or the client is closed. An
+ * unchanged list is not repeated. When no server is reachable, the last list is yielded once more with `stale` set.
  *
  * ```ts
  * for await (const { instances } of discover(client, 'api')) pool.replace(instances)
  * ```
  *
- * @throws RegisterError on a name that is none; ClientError that asking again will not change, as for want of a permission.
+ * @throws RegisterError for an invalid name; ClientError if a retry would not help, as with a missing permission.
  */
 export async function* discover(
   client: Keys,
   name: string,
-  { signal, ...look }: DiscoverOptions = {},
+  { signal, ...lookup }: DiscoverOptions = {},
 ): AsyncGenerator<InstanceList, void, void> {
-  const place = placeOf(name, look)
-  const over = new AbortController()
-  const both = signal === undefined ? over.signal : AbortSignal.any([signal, over.signal])
+  const place = resolveLookup(name, lookup)
+  const abortController = new AbortController()
+  const stopSignal = signal === undefined ? abortController.signal : AbortSignal.any([signal, abortController.signal])
   const alarm = new Sleeper()
-  const late = new LateRecords(client, place.records ?? '')
-  const sides = [place.directory, ...(place.records === undefined ? [] : [place.records])].map(
-    (directory) => new Side(client, directory, both, alarm),
+  const lateRecords = new LateRecords(client, place.records ?? '')
+  const watches = [place.directory, ...(place.records === undefined ? [] : [place.records])].map(
+    (directory) => new DirectoryWatch(client, directory, stopSignal, alarm),
   )
   try {
-    let told: string | undefined
+    let lastYielded: string | undefined
     while (true) {
       await alarm.sleepUntil(performance.now() + SLEEP_MS)
-      // The first list is waited for; later ones come in bursts.
-      if (told !== undefined) await pause(TOGETHER_MS, both)
-      const failed = sides.find((side) => side.failure !== undefined)
+      // Yield the first list without delay. Later changes come in bursts, so coalesce them.
+      if (lastYielded !== undefined) await pause(COALESCE_MS, stopSignal)
+      const failed = watches.find((watch) => watch.failure !== undefined)
       if (failed !== undefined) throw failed.failure
-      if (sides.some((side) => side.isOver)) return
-      if (sides.some((side) => !side.isKnown)) continue
-      const [addresses, records] = sides
-      if (records !== undefined && addresses?.isAway === false)
-        await late.look(addresses.top.values, records.top.values, both)
-      const list = listOf(place, sides, late)
+      if (watches.some((watch) => watch.isDone)) return
+      if (watches.some((watch) => !watch.isKnown)) continue
+      const [addresses, records] = watches
+      if (records !== undefined && addresses?.isUnreachable === false)
+        await lateRecords.fetchMissing(addresses.top.values, records.top.values, stopSignal)
+      const list = listOf(place, watches, lateRecords)
       const text = JSON.stringify([list.stale, list.instances])
-      if (text === told) continue
-      told = text
+      if (text === lastYielded) continue
+      lastYielded = text
       yield list
     }
   } finally {
-    over.abort()
-    await Promise.all(sides.map((side) => side.done))
+    abortController.abort()
+    await Promise.all(watches.map((watch) => watch.done))
   }
 }
 
-function listOf(place: ServicePlace, sides: readonly Side[], late: LateRecords): InstanceList {
-  const [addresses = NONE, records = NONE] = sides.map((side) => side.top.values)
+function listOf(place: ServiceLookup, watches: readonly DirectoryWatch[], lateRecords: LateRecords): InstanceList {
+  const [addresses = NONE, records = NONE] = watches.map((watch) => watch.top.values)
   return {
     name: place.name,
-    instances: instancesIn(place, addresses, new Map([...late.values, ...records])),
-    index: Math.max(...sides.map((side) => side.index)),
-    stale: sides.some((side) => side.isAway),
+    instances: instancesIn(place, addresses, new Map([...lateRecords.values, ...records])),
+    index: Math.max(...watches.map((watch) => watch.index)),
+    stale: watches.some((watch) => watch.isUnreachable),
   }
 }
 
-/** The addresses of a service, or its records. */
-class Side extends FollowedDirectory {
-  isOver = false
+/** A running watch on a service's address directory or record directory. */
+class DirectoryWatch extends FollowedDirectory {
+  isDone = false
   failure: unknown
   readonly done: Promise<void>
 
@@ -126,7 +120,7 @@ class Side extends FollowedDirectory {
     const poke = (): void => alarm.wake()
     const end = (failure: unknown): void => {
       this.failure = failure
-      this.isOver = true
+      this.isDone = true
       poke()
     }
     const options = { nodesMax: NODES_MAX, charsMax: CHARS_MAX, signal }

@@ -1,16 +1,17 @@
 /**
- * A drain as it stands in the store: `<prefix>/<service>/_drain/<id>` holds the reason, and asks the instance's agent to take it out of use.
+ * The drain key, `<prefix>/<service>/_drain/<id>`. Its value is the reason, and it makes the instance's agent take the instance out of
+ * service.
  *
- * Owns: that key. It is below the service, so whoever may register an instance may drain it, and it has no TTL, so it outlives the agent.
- * Leaves to others: acting on it (`agents/register/stored-drain.ts`). Readers go by the record alone.
+ * It is below the service, so the permission to register also allows draining. It has no TTL, so it outlives the agent.
+ * `agents/register/stored-drain.ts` acts on it. Discovery uses only the record.
  */
 import { serviceDirectory } from './layouts/services.ts'
 import { DRAIN_NAME } from './names.ts'
 
-/** The reason of a drain through the agent's socket or the library, which the store does not hold and others cannot take back. */
+/** The reason shown for a drain through the control socket or the library. It has no drain key, so it cannot be cancelled remotely. */
 export const LOCAL_DRAIN = 'drained on its own machine'
 
-/** Hidden directory of a service's drains. @param prefix of all services, clean. */
+/** The hidden directory of a service's drain keys. @param prefix The normalized path of the services directory. */
 export function drainDirectory(prefix: string, service: string): string {
   return `${serviceDirectory(prefix, service)}/${DRAIN_NAME}`
 }

@@ -1,23 +1,21 @@
 /**
- * Conditions that keep an instance from being registered, or an agent from doing its work.
- *
- * Owns: the codes, which are API, and the class that carries them. Leaves to others: failures of the store (`ClientError`).
+ * `RegisterError` and its codes, which are public API. Failures of the store are reported as `ClientError` instead.
  */
 import { CodedError } from '../platform/coded-error.ts'
 
-/** Every code of a RegisterError. Never reused. */
+/** The codes of a RegisterError. A code is never reused. */
 export type RegisterErrorCode =
-  /** Name, id, address or metadata of an instance cannot be written as they are. */
+  /** The name, id, address or metadata of an instance is invalid. */
   | 'MUSTER_REGISTER_BAD_INSTANCE'
-  /** The settings contradict each other, as a TTL of less than three heartbeats. */
+  /** The settings are invalid or inconsistent, such as a TTL shorter than three heartbeats. */
   | 'MUSTER_REGISTER_BAD_SETTINGS'
-  /** A file of services cannot be read, or says something that it must not. */
+  /** A file of services is unreadable or invalid. */
   | 'MUSTER_REGISTER_BAD_FILE'
-  /** Another agent that is alive works under this host's name. */
+  /** Another running agent uses the same host name. */
   | 'MUSTER_REGISTER_DUPLICATE_AGENT'
-  /** No agent of this machine has the instance, or none can be asked. */
+  /** No agent on this machine has the instance, or no agent is reachable. */
   | 'MUSTER_REGISTER_NO_AGENT'
-  /** The container engine cannot be asked. */
+  /** A request to the container engine failed. */
   | 'MUSTER_REGISTER_ENGINE'
 
 export class RegisterError extends CodedError<RegisterErrorCode> {

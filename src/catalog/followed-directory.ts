@@ -1,4 +1,4 @@
-/** What is known of a directory that is followed. It stays while no server can be asked. */
+/** Holds the latest view of a watched directory. The view is kept while no server is reachable. */
 
 import type { Keys } from '../client/keys/keys.ts'
 import type { FollowOptions, View } from '../client/watch/follow.ts'
@@ -7,9 +7,9 @@ import type { Folder } from '../client/watch/view-folders.ts'
 import { emptyFolder } from '../client/watch/view-folders.ts'
 
 export interface FollowListener {
-  /** @param isReshaped Whether directories may have come or gone. */
+  /** @param isReshaped Whether subdirectories may have been added or removed. */
   onView(view: View, isReshaped: boolean): void
-  /** Contact was lost, or with undefined found again. */
+  /** Called with the error when contact with the servers is lost, and with undefined when it is restored. */
   onContact(failure: Error | undefined): void
 }
 
@@ -17,7 +17,7 @@ export class FollowedDirectory {
   readonly path: string
   top: Folder = emptyFolder()
   isKnown = false
-  isAway = false
+  isUnreachable = false
   /** Store index of the last view. */
   index = 0
 
@@ -25,12 +25,12 @@ export class FollowedDirectory {
     this.path = path
   }
 
-  /** Until the signal aborts or the client is closed. @throws ClientError that asking again at once will not change. */
+  /** Follows the directory until the signal aborts or the client is closed. @throws ClientError if an immediate retry would not help. */
   async follow(client: Keys, options: FollowOptions, listener: FollowListener): Promise<void> {
     const onContact: FollowOptions['onContact'] = (failure) => {
       options.onContact?.(failure)
-      if (this.isAway === (failure !== undefined)) return
-      this.isAway = !this.isAway
+      if (this.isUnreachable === (failure !== undefined)) return
+      this.isUnreachable = !this.isUnreachable
       listener.onContact(failure)
     }
     let seenReshapes = 0

@@ -1,86 +1,96 @@
 /**
- * The instances of a service at one moment, out of what stands in its directories.
+ * Finds the directories of a service in each layout, and builds a filtered, sorted instance list from their addresses and records.
  *
- * Owns: where each layout has a service, putting addresses and records together, which instances count, their order. Pure.
- * Leaves to others: fetching keys and following them (`discover.ts`).
+ * It does no I/O. `reading.ts` and `discover.ts` fetch the keys.
  */
 
 import type { LayoutName } from './layouts/layout.ts'
-import { metaDirectory, readInstance, serviceDirectory, UNCONFIRMED_SUFFIX, withMark } from './layouts/services.ts'
+import {
+  metaDirectory,
+  readInstance,
+  serviceDirectory,
+  UNCONFIRMED_SUFFIX,
+  withUnconfirmedMark,
+} from './layouts/services.ts'
 import { skydns2Directory, skydns2PlainDirectory } from './layouts/skydns2.ts'
 import { serviceName } from './names.ts'
 import { isRoutable, type ServiceInstance } from './record.ts'
-import { settleAnnouncing } from './settings.ts'
+import { resolveAnnounceOptions } from './settings.ts'
 
-/** Layouts that can be read. `registrator` reads `json`, and what registrator itself and docker-register write, too. */
+/** The layouts that discovery can read. `registrator` also reads `json`, and the keys of the original Registrator and docker-register. */
 export type ReadableLayout = Extract<LayoutName, 'registrator' | 'json' | 'skydns2' | 'skydns2-plain'>
 
-/** Where to look for a service, and which of its instances to show. */
+/** Where a service is stored, and which of its instances to return. */
 export interface LookOptions {
-  /** Only those to whom new connections may go. True by default. */
+  /** Return only instances that may get new connections. Default: true. */
   readonly healthyOnly?: boolean
-  /** Only those that have all of these. */
+  /** Return only instances that have all of these tags. */
   readonly tags?: readonly string[]
   /** `registrator` by default. */
   readonly layout?: ReadableLayout
-  /** Directory of the services. `/services`. */
+  /** The directory of all services. Default: `/services`. */
   readonly prefix?: string
-  /** Domain of the layout `skydns2`. `skydns.local`. */
+  /** The domain for the SkyDNS layouts. Default: `skydns.local`. */
   readonly domain?: string
 }
 
-/** Where one service is registered. */
-export interface ServicePlace {
+/** The directories of one service, and the filters for its instances. */
+export interface ServiceLookup {
   readonly name: string
-  /** Clean path of the directory that holds a key for each instance. */
+  /** The normalized path of the directory with a key for each instance. */
   readonly directory: string
-  /** Clean path of the one that holds records apart; undefined: the layout has none. */
+  /** The normalized path of the separate directory of records. Undefined if the layout has none. */
   readonly records: string | undefined
   readonly healthyOnly: boolean
   readonly tags?: readonly string[] | undefined
 }
 
-/** Values by the ids under which they stand. */
-export type Values = ReadonlyMap<string, string>
+/** The values of a directory's keys, by instance id. */
+export type ValuesById = ReadonlyMap<string, string>
 
-/** @throws RegisterError on a name, a prefix or a layout that is none. */
-export function placeOf(name: string, options: LookOptions): ServicePlace {
+/** @throws RegisterError for an invalid name, prefix or layout. */
+export function resolveLookup(name: string, options: LookOptions): ServiceLookup {
   const { healthyOnly = true, tags, layout = 'registrator' } = options
-  const { prefix, domain } = settleAnnouncing({
+  const { prefix, domain } = resolveAnnounceOptions({
     layouts: [layout],
     ...(options.prefix === undefined ? {} : { prefix: options.prefix }),
     ...(options.domain === undefined ? {} : { domain: options.domain }),
   })
-  const known = serviceName(name, { asWritten: true })
+  const validName = serviceName(name, { asWritten: true })
   if (layout === 'skydns2' || layout === 'skydns2-plain') {
-    const directory = layout === 'skydns2' ? skydns2Directory(domain, known) : skydns2PlainDirectory(domain, known)
-    return { name: known, directory, records: undefined, healthyOnly, tags }
+    const directory =
+      layout === 'skydns2' ? skydns2Directory(domain, validName) : skydns2PlainDirectory(domain, validName)
+    return { name: validName, directory, records: undefined, healthyOnly, tags }
   }
-  const records = metaDirectory(prefix, known)
-  return { name: known, directory: serviceDirectory(prefix, known), records, healthyOnly, tags }
+  const records = metaDirectory(prefix, validName)
+  return { name: validName, directory: serviceDirectory(prefix, validName), records, healthyOnly, tags }
 }
 
-/** Clean path of the directory that holds the services. @throws RegisterError on a prefix or a layout that is none. */
-export function topOf(options: LookOptions): string {
-  const { directory } = placeOf('any', options)
+/** The normalized path of the directory of all services. @throws RegisterError for an invalid prefix or layout. */
+export function servicesRootOf(options: LookOptions): string {
+  const { directory } = resolveLookup('any', options)
   return directory.slice(0, directory.lastIndexOf('/')) || '/'
 }
 
-/** The instances of which these values tell, in the order of their priority and then their ids. What is no instance is left out. */
-export function instancesIn(place: ServicePlace, addresses: Values, records: Values): readonly ServiceInstance[] {
+/** Builds the instances from addresses and records, sorted by priority and then by id. Values that describe no instance are skipped. */
+export function instancesIn(
+  lookup: ServiceLookup,
+  addresses: ValuesById,
+  records: ValuesById,
+): readonly ServiceInstance[] {
   const instances: ServiceInstance[] = []
   for (const id of new Set([...addresses.keys(), ...records.keys()])) {
-    const instance = withMark(
-      readInstance(place.name, id, addresses.get(id), records.get(id)),
+    const instance = withUnconfirmedMark(
+      readInstance(lookup.name, id, addresses.get(id), records.get(id)),
       records.get(id + UNCONFIRMED_SUFFIX),
     )
-    if (instance === undefined || (place.healthyOnly && !isRoutable(instance))) continue
-    if (place.tags?.every((tag) => instance.tags.includes(tag)) ?? true) instances.push(instance)
+    if (instance === undefined || (lookup.healthyOnly && !isRoutable(instance))) continue
+    if (lookup.tags?.every((tag) => instance.tags.includes(tag)) ?? true) instances.push(instance)
   }
   return instances.sort((one, other) => one.priority - other.priority || (one.id < other.id ? -1 : 1))
 }
 
-/** The id of a key that stands directly in a directory; undefined: it stands elsewhere. */
+/** The name of a key that is directly in the directory and not hidden. Undefined for any other path. */
 export function idIn(directory: string, path: string): string | undefined {
   if (!path.startsWith(`${directory}/`)) return undefined
   const id = path.slice(directory.length + 1)

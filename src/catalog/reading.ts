@@ -1,40 +1,48 @@
 /**
- * Reading what is registered, once.
- *
- * Owns: the requests for one service and for all of them. Leaves to others: what the keys mean (`instance-list.ts`), following them
- * (`discover.ts`).
+ * One-time reads of one service or of all services. `discover.ts` follows changes.
  */
 import pMap from 'p-map'
 import { ApiError } from '../client/errors.ts'
 import { isNotFoundError, type Keys } from '../client/keys/keys.ts'
-import { idIn, instancesIn, type LookOptions, type ServicePlace, topOf, type Values } from './instance-list.ts'
+import {
+  idIn,
+  instancesIn,
+  type LookOptions,
+  type ServiceLookup,
+  servicesRootOf,
+  type ValuesById,
+} from './instance-list.ts'
 import { metaDirectory, serviceDirectory } from './layouts/services.ts'
 import type { ServiceInstance } from './record.ts'
 
-/** Services that are read side by side. */
-const READS_AT_ONCE = 16
+/** How many services are read concurrently. */
+const READ_CONCURRENCY = 16
 
-export interface ReadOptions {
+export interface CatalogReadOptions {
   readonly signal?: AbortSignal | undefined
   readonly quorum?: boolean
 }
 
 /** The keys of one service. */
 export interface ServiceKeys {
-  readonly addresses: Values
-  readonly records: Values
-  /** Whether it has a directory. That stays when the last instance goes. */
+  readonly addresses: ValuesById
+  readonly records: ValuesById
+  /** Whether the service's directory exists. It stays after the last instance is removed. */
   readonly isKnown: boolean
   readonly index: number
-  /** No member could confirm that they are current. */
+  /** True if no member could confirm that the keys are current. */
   readonly isStale: boolean
 }
 
 /** @throws ClientError; the signal's reason. */
-export async function readService(client: Keys, place: ServicePlace, options: ReadOptions): Promise<ServiceKeys> {
-  // Addresses first: a record is written before its address, so that each address finds its record.
-  const { values: addresses, isThere, index, isStale } = await readValues(client, place.directory, options)
-  const records = place.records === undefined ? undefined : await readValues(client, place.records, options)
+export async function readService(
+  client: Keys,
+  lookup: ServiceLookup,
+  options: CatalogReadOptions,
+): Promise<ServiceKeys> {
+  // Read the addresses first. A record is written before its address, so every address read then has its record.
+  const { values: addresses, isThere, index, isStale } = await readValues(client, lookup.directory, options)
+  const records = lookup.records === undefined ? undefined : await readValues(client, lookup.records, options)
   return {
     addresses,
     records: records?.values ?? new Map(),
@@ -44,49 +52,49 @@ export async function readService(client: Keys, place: ServicePlace, options: Re
   }
 }
 
-/** All instances of all services, by name and in that order. @throws RegisterError on a prefix that is none; as `readService`. */
+/** Reads the instances of all services, sorted by service name. @throws RegisterError for an invalid prefix; otherwise as `readService`. */
 export async function readAllServices(
   client: Keys,
-  look: LookOptions,
-  options: ReadOptions,
+  lookupOptions: LookOptions,
+  options: CatalogReadOptions,
 ): Promise<{ readonly services: ReadonlyMap<string, readonly ServiceInstance[]>; readonly isStale: boolean }> {
-  const top = topOf(look)
+  const root = servicesRootOf(lookupOptions)
   const found: [string, readonly ServiceInstance[]][] = []
   let isStale = false
-  const read = async (directory: string): Promise<Listing> => {
+  const read = async (directory: string): Promise<DirectoryListing> => {
     const listing = await readValues(client, directory, options)
     isStale ||= listing.isStale
     return listing
   }
-  let names = (await read(top)).directories
+  let names = (await read(root)).directories
   while (names.length > 0) {
     const deeper: string[] = []
     const readService = async (name: string): Promise<void> => {
-      const place = placeAt(top, name, look)
-      const { values, directories } = await read(place.directory)
-      const records = place.records === undefined ? undefined : await read(place.records)
-      const instances = instancesIn(place, values, records?.values ?? new Map())
-      // What only stands between the top and a name with a slash is no service, and neither is a directory of other keys.
+      const lookup = lookupAt(root, name, lookupOptions)
+      const { values, directories } = await read(lookup.directory)
+      const records = lookup.records === undefined ? undefined : await read(lookup.records)
+      const instances = instancesIn(lookup, values, records?.values ?? new Map())
+      // Skip intermediate directories of names with a slash, and directories of unrelated keys.
       const isEmpty = values.size === 0 && directories.length === 0
-      const isLeft = look.tags === undefined && (isEmpty || records?.isThere === true)
-      if (instances.length > 0 || isLeft) found.push([name, instances])
+      const isServiceDirectory = lookupOptions.tags === undefined && (isEmpty || records?.isThere === true)
+      if (instances.length > 0 || isServiceDirectory) found.push([name, instances])
       for (const below of directories) deeper.push(`${name}/${below}`)
     }
-    await pMap(names, readService, { concurrency: READS_AT_ONCE })
+    await pMap(names, readService, { concurrency: READ_CONCURRENCY })
     names = deeper
   }
   return { services: new Map(found.sort(([one], [other]) => (one < other ? -1 : 1))), isStale }
 }
 
-/** As `placeOf`, for a name that was found in the store and need not be one that may be registered. */
-function placeAt(top: string, name: string, { layout = 'registrator', tags }: LookOptions): ServicePlace {
-  const records = layout.startsWith('skydns2') ? undefined : metaDirectory(top, name)
-  return { name, directory: serviceDirectory(top, name), records, healthyOnly: false, tags }
+/** Like `resolveLookup`, but without validation, since a name found in the store may be one that cannot be registered. */
+function lookupAt(root: string, name: string, { layout = 'registrator', tags }: LookOptions): ServiceLookup {
+  const records = layout.startsWith('skydns2') ? undefined : metaDirectory(root, name)
+  return { name, directory: serviceDirectory(root, name), records, healthyOnly: false, tags }
 }
 
-/** What stands directly in a directory. */
-export interface Listing {
-  readonly values: Values
+/** The direct children of a directory. */
+export interface DirectoryListing {
+  readonly values: ValuesById
   readonly directories: readonly string[]
   readonly isThere: boolean
   readonly index: number
@@ -94,7 +102,11 @@ export interface Listing {
 }
 
 /** @throws ClientError; the signal's reason. */
-export async function readValues(client: Keys, directory: string, options: ReadOptions): Promise<Listing> {
+export async function readValues(
+  client: Keys,
+  directory: string,
+  options: CatalogReadOptions,
+): Promise<DirectoryListing> {
   const values = new Map<string, string>()
   const directories: string[] = []
   try {

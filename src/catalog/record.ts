@@ -1,8 +1,7 @@
 /**
- * One instance of a service, and the JSON record that tells of it.
+ * The `ServiceInstance` type and its JSON record: defaults, limits, tolerant parsing, and serialization in a fixed field order.
  *
- * Owns: the shape, its defaults and bounds, reading it with tolerance and writing it in one fixed order. The text is a superset
- * of a SkyDNS record, so that the same serves in both trees. Leaves to others: which keys hold it (`layouts/`).
+ * The record is a superset of a SkyDNS record, so the same text works in both key trees. `layouts/` defines the keys.
  */
 import { RegisterError } from './errors.ts'
 import { isPort } from './names.ts'
@@ -10,9 +9,9 @@ import { isPort } from './names.ts'
 /** `critical` and `draining` instances get no new connections. */
 export type InstanceStatus = 'passing' | 'warning' | 'critical' | 'draining'
 
-/** An instance as it is registered and found. */
+/** A service instance, as registered and as returned by discovery. */
 export interface ServiceInstance {
-  /** Of the service. */
+  /** The name of the service. */
   readonly name: string
   /** Unique within the service. */
   readonly id: string
@@ -24,34 +23,34 @@ export interface ServiceInstance {
   readonly tags: readonly string[]
   readonly attrs: Readonly<Record<string, string>>
   readonly status: InstanceStatus
-  /** When the status began, RFC 3339; empty: not said. */
+  /** The time of the last status change, in RFC 3339 format. Empty if unknown. */
   readonly since: string
-  /** Share of the load among instances of equal priority. 0: none. */
+  /** Its share of the load among instances of equal priority. With 0 it gets no traffic. */
   readonly weight: number
-  /** Lower is asked first. */
+  /** Instances with a lower number are used first. */
   readonly priority: number
   /** For SkyDNS: the TXT record. */
   readonly text: string
-  /** Whole seconds for which the announcement holds without a heartbeat. */
+  /** Whole seconds for which the registration lasts without a heartbeat. */
   readonly ttl: number
-  /** The registrator that registers it, by its host name; empty: a sidecar or a program of its own. */
+  /** The host name of the registrator that registered it. Empty for a sidecar, or a program that registers itself. */
   readonly agent: string
-  /** Why it is not `passing`: how its check failed, or why it was drained. Never a check's output. Missing: nobody says. */
+  /** Why it is not `passing`: how its check failed, or why it was drained. Never a check's output. Omitted if unknown. */
   readonly reason?: string
-  /** The check that says so, without anything secret. Missing beside the reason of a drain. */
+  /** The name of the check that gave the reason, without secrets. Omitted for a drain. */
   readonly check?: string
-  /** It has stopped renewing, as most of its service have, and a member keeps it listed (`--hold-mass-expiry`). */
+  /** It has stopped renewing, like most instances of its service, and a member keeps it listed (`--hold-mass-expiry`). */
   readonly unconfirmed?: true
 }
 
-/** Length of a record's text. Larger ones are neither written nor read. */
+/** The longest record. Longer ones are neither written nor read. */
 const RECORD_CHARS_MAX = 64 * 1024
-/** Length of a reason, and of the name of a check. */
+/** The longest reason or check name. */
 export const REASON_CHARS_MAX = 256
 const TAGS_MAX = 256
 const ATTRS_MAX = 256
-/** What fits an integer of every client. One larger number would make a whole list undecodable. */
-const WHOLE_MAX = 2 ** 31 - 1
+/** The largest integer that every client can decode. One larger number would make a whole list undecodable. */
+const INT32_MAX = 2 ** 31 - 1
 const WEIGHT_DEFAULT = 100
 const PRIORITY_DEFAULT = 10
 const STATUSES: readonly string[] = ['passing', 'warning', 'critical', 'draining'] satisfies readonly InstanceStatus[]
@@ -61,7 +60,7 @@ export function isRoutable({ status }: Pick<ServiceInstance, 'status'>): boolean
   return status === 'passing' || status === 'warning'
 }
 
-/** An instance with defaults for what is not said. @throws RegisterError `MUSTER_REGISTER_BAD_INSTANCE` when it breaks a bound. */
+/** Builds an instance with defaults for omitted fields. @throws RegisterError `MUSTER_REGISTER_BAD_INSTANCE` if a field is invalid. */
 export function makeInstance(
   given: Pick<ServiceInstance, 'name' | 'id' | 'host' | 'port' | 'ttl'> & Partial<ServiceInstance>,
 ): ServiceInstance {
@@ -80,24 +79,25 @@ export function makeInstance(
     text: given.text ?? '',
     ttl: given.ttl,
     agent: given.agent ?? '',
-    ...whyOf(given),
+    ...reasonFieldsOf(given),
   }
   const { host, port, tags, attrs } = instance
-  if (host === '' || /[\s/[\]]/.test(host)) throw bad(instance, `"${host}" is not a valid host`)
-  if (!isPort(port)) throw bad(instance, `${port} is not a valid port: expected 1 to 65535`)
-  if (tags.length > TAGS_MAX) throw bad(instance, `it has more than ${TAGS_MAX} tags`)
-  if (Object.keys(attrs).length > ATTRS_MAX) throw bad(instance, `it has more than ${ATTRS_MAX} attributes`)
+  if (host === '' || /[\s/[\]]/.test(host)) throw invalidInstanceError(instance, `"${host}" is not a valid host`)
+  if (!isPort(port)) throw invalidInstanceError(instance, `${port} is not a valid port: expected 1 to 65535`)
+  if (tags.length > TAGS_MAX) throw invalidInstanceError(instance, `it has more than ${TAGS_MAX} tags`)
+  if (Object.keys(attrs).length > ATTRS_MAX)
+    throw invalidInstanceError(instance, `it has more than ${ATTRS_MAX} attributes`)
   for (const field of ['weight', 'priority'] as const) {
     const number = instance[field]
     if (!Number.isInteger(number) || number < 0 || number > 65_535)
-      throw bad(instance, `${field} ${number} is not a whole number from 0 to 65535`)
+      throw invalidInstanceError(instance, `${field} ${number} is not a whole number from 0 to 65535`)
   }
   if (renderRecord(instance).length > RECORD_CHARS_MAX)
-    throw bad(instance, `its record is longer than ${RECORD_CHARS_MAX} characters`)
+    throw invalidInstanceError(instance, `its record is longer than ${RECORD_CHARS_MAX} characters`)
   return instance
 }
 
-function bad({ name, id }: ServiceInstance, why: string): RegisterError {
+function invalidInstanceError({ name, id }: ServiceInstance, why: string): RegisterError {
   return new RegisterError('MUSTER_REGISTER_BAD_INSTANCE', `cannot register "${id}" of "${name}": ${why}`)
 }
 
@@ -119,17 +119,17 @@ export function renderRecord(instance: ServiceInstance): string {
     status,
     since,
     agent,
-    ...whyOf(instance),
+    ...reasonFieldsOf(instance),
     v: 1,
   })
 }
 
 /**
- * Reads a record. Unknown fields are ignored, missing ones get their defaults; name and id are those of the key, whatever the
- * record says. Undefined when it is no record: not JSON, or without a host and a port.
+ * Parses a record. Unknown fields are ignored, and missing ones get defaults. The name and id come from the key, not the record. Returns
+ * undefined if the text is not JSON, or has no valid host and port.
  */
 export function parseRecord(name: string, id: string, text: string): ServiceInstance | undefined {
-  // Most other values are no JSON at all, and an exception for each would slow writes.
+  // Most other values are not JSON, and throwing an exception for each would slow down writes.
   if (text.length > RECORD_CHARS_MAX || !/^\s*\{/.test(text)) return undefined
   let fields: unknown
   try {
@@ -138,7 +138,20 @@ export function parseRecord(name: string, id: string, text: string): ServiceInst
     return undefined
   }
   if (typeof fields !== 'object' || fields === null) return undefined
-  const { host, port, proto, tags, attrs, status, since, weight, priority, text: txt, ttl, agent } = fields as FieldsOf
+  const {
+    host,
+    port,
+    proto,
+    tags,
+    attrs,
+    status,
+    since,
+    weight,
+    priority,
+    text: txt,
+    ttl,
+    agent,
+  } = fields as UntrustedFields
   if (typeof host !== 'string' || host === '' || !isPort(port)) return undefined
   return {
     name,
@@ -150,40 +163,40 @@ export function parseRecord(name: string, id: string, text: string): ServiceInst
     attrs: stringsOf(attrs),
     status: isStatus(status) ? status : 'passing',
     since: textOf(since),
-    weight: wholeOr(weight, WEIGHT_DEFAULT),
-    priority: wholeOr(priority, PRIORITY_DEFAULT),
+    weight: nonNegativeIntOr(weight, WEIGHT_DEFAULT),
+    priority: nonNegativeIntOr(priority, PRIORITY_DEFAULT),
     text: textOf(txt),
-    ttl: wholeOr(ttl, 0),
+    ttl: nonNegativeIntOr(ttl, 0),
     agent: textOf(agent),
-    ...whyOf(fields),
+    ...reasonFieldsOf(fields),
   }
 }
 
-/** Left out where they are empty, which keeps the record of a healthy instance short. */
-function whyOf({ reason, check }: FieldsOf): Pick<ServiceInstance, 'reason' | 'check'> {
+/** The `reason` and `check` fields. Empty ones are omitted, which keeps the record of a healthy instance short. */
+function reasonFieldsOf({ reason, check }: UntrustedFields): Pick<ServiceInstance, 'reason' | 'check'> {
   return {
     ...(typeof reason === 'string' && reason !== '' ? { reason: textOf(reason.slice(0, REASON_CHARS_MAX)) } : {}),
     ...(typeof check === 'string' && check !== '' ? { check: textOf(check.slice(0, REASON_CHARS_MAX)) } : {}),
   }
 }
 
-/** The check and what it found, or the reason of a drain, as one line; empty: nobody says. */
+/** Formats the check and its result, or the reason for a drain, as one line. Empty if there is neither. */
 export function reasonText({ reason, check }: Pick<ServiceInstance, 'reason' | 'check'>): string {
   return [check, reason].filter((part) => part !== undefined).join(': ')
 }
 
-/** What may stand in a record, of which nothing is believed. */
-type FieldsOf = { readonly [Field in keyof ServiceInstance]?: unknown }
+/** The fields of a parsed record before validation. */
+type UntrustedFields = { readonly [Field in keyof ServiceInstance]?: unknown }
 
 function isStatus(status: unknown): status is InstanceStatus {
   return typeof status === 'string' && STATUSES.includes(status)
 }
 
-function wholeOr(number: unknown, otherwise: number): number {
-  return Number.isInteger(number) && (number as number) >= 0 ? Math.min(number as number, WHOLE_MAX) : otherwise
+function nonNegativeIntOr(number: unknown, fallback: number): number {
+  return Number.isInteger(number) && (number as number) >= 0 ? Math.min(number as number, INT32_MAX) : fallback
 }
 
-/** JSON can hold half of a surrogate pair, and strict parsers refuse the whole answer for it. */
+/** Replaces lone surrogates. JSON can hold them, but strict parsers would reject the whole response. */
 function textOf(field: unknown): string {
   return typeof field === 'string' ? field.toWellFormed() : ''
 }

@@ -1,33 +1,31 @@
 /**
- * How instances are registered: where, in which layouts, for how long.
- *
- * Owns: defaults, bounds, and the rule that a TTL spans three heartbeats.
+ * Registration settings: the prefix, the layouts and the timing, with their defaults and limits. A TTL must span three heartbeats.
  */
 import { RegisterError } from './errors.ts'
 import { parseLayouts } from './layouts/keys.ts'
 import type { LayoutName } from './layouts/layout.ts'
 
 export interface AnnounceOptions {
-  /** Whole seconds for which an announcement outlives its announcer. 30. */
+  /** Whole seconds for which a registration lasts after its last heartbeat. Default: 30. */
   readonly ttl?: number
-  /** Seconds between heartbeats; a third of the TTL, and at most that. 10. */
+  /** Seconds between heartbeats. The default and maximum is a third of the TTL. */
   readonly refresh?: number
-  /** Seconds between comparisons with the store; 0: never. 60. */
+  /** Seconds between comparisons with the store. 0 disables them. Default: 60. */
   readonly resync?: number
-  /** Which keys are written. `['registrator']`. */
+  /** Which keys are written. Default: `['registrator']`. */
   readonly layouts?: readonly LayoutName[]
-  /** Directory of the services. `/services`. */
+  /** The directory of all services. Default: `/services`. */
   readonly prefix?: string
-  /** Domain for the layout `skydns2`. `skydns.local`. */
+  /** The domain for the SkyDNS layouts. Default: `skydns.local`. */
   readonly domain?: string
 }
 
-/** What all instances of an agent have in common. */
+/** The settings shared by all instances of an agent. */
 export interface RegistrationSettings {
   readonly layouts: readonly LayoutName[]
-  /** Directory of the services, clean. */
+  /** The normalized path of the services directory. */
   readonly prefix: string
-  /** Of SkyDNS. */
+  /** The SkyDNS domain. */
   readonly domain: string
   /** Time between heartbeats. Milliseconds. */
   readonly refreshMs: number
@@ -48,21 +46,21 @@ const PREFIX_DEFAULT = '/services'
 const DOMAIN_DEFAULT = 'skydns.local'
 
 /** @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
-export function settleAnnouncing(options: AnnounceOptions): AnnounceSettings {
+export function resolveAnnounceOptions(options: AnnounceOptions): AnnounceSettings {
   const { ttl = TTL_S_DEFAULT, refresh = ttl / BEATS_PER_TTL, resync = RESYNC_S_DEFAULT } = options
   if (!Number.isInteger(ttl) || ttl < 1 || ttl > TTL_S_MAX) {
-    throw wrong(`the TTL is ${ttl} seconds: expected a whole number from 1 to ${TTL_S_MAX}`)
+    throw badSettingsError(`the TTL is ${ttl} seconds: expected a whole number from 1 to ${TTL_S_MAX}`)
   }
-  if (!(refresh > 0)) throw wrong(`the time between renewals is ${refresh} seconds: expected more than 0`)
+  if (!(refresh > 0)) throw badSettingsError(`the time between renewals is ${refresh} seconds: expected more than 0`)
   if (ttl < BEATS_PER_TTL * refresh) {
-    throw wrong(
+    throw badSettingsError(
       `a TTL of ${ttl} s is too short for renewals every ${refresh} s: expected at least ${BEATS_PER_TTL * refresh} s, because one lost renewal would remove a healthy instance`,
     )
   }
-  if (!(resync >= 0)) throw wrong(`the time between comparisons is ${resync} seconds: expected 0 or more`)
+  if (!(resync >= 0)) throw badSettingsError(`the time between comparisons is ${resync} seconds: expected 0 or more`)
   const prefix = (options.prefix ?? PREFIX_DEFAULT).replace(/\/+$/, '') || '/'
   if (!prefix.startsWith('/') || /\/\/|\/\.\.?(\/|$)/.test(prefix))
-    throw wrong(`"${options.prefix}" is not a valid directory`)
+    throw badSettingsError(`"${options.prefix}" is not a valid directory`)
   return {
     ttl,
     refreshMs: refresh * 1000,
@@ -73,6 +71,6 @@ export function settleAnnouncing(options: AnnounceOptions): AnnounceSettings {
   }
 }
 
-function wrong(message: string): RegisterError {
+function badSettingsError(message: string): RegisterError {
   return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', message)
 }

@@ -1,21 +1,24 @@
-/** Removes instances that a member holds back from expiry. The leader clears their marks away. */
+/**
+ * Removes unconfirmed instances: those that stopped renewing but are kept by `--hold-mass-expiry`. The leader then deletes their marker
+ * keys.
+ */
 
 import { ErrorCode } from '../api.ts'
 import { ApiError } from '../client/errors.ts'
 import type { Keys } from '../client/keys/keys.ts'
 import { isNotFoundError } from '../client/keys/keys.ts'
-import { placeOf } from './instance-list.ts'
+import { resolveLookup } from './instance-list.ts'
 import { UNCONFIRMED_SUFFIX } from './layouts/services.ts'
 
-/** Yields the id of each that was removed. @throws RegisterError on a name that is none; ClientError. */
+/** Yields the id of each removed instance. @throws RegisterError for an invalid name; ClientError. */
 export async function* removeUnconfirmed(
   client: Keys,
   name: string,
-  only?: string,
+  onlyId?: string,
 ): AsyncGenerator<string, void, void> {
-  const { directory, records = '' } = placeOf(name, {})
+  const { directory, records = '' } = resolveLookup(name, {})
   const indexes = new Map([...(await indexesIn(client, directory)), ...(await indexesIn(client, records))])
-  /** A key that is newer than its mark was renewed. */
+  /** Deletes a key unless it is newer than its marker, which means that it was renewed. */
   const removeOlder = async (path: string, markIndex: number): Promise<boolean> => {
     const prevIndex = indexes.get(path)
     if (prevIndex === undefined || prevIndex > markIndex) return false
@@ -29,7 +32,7 @@ export async function* removeUnconfirmed(
   }
   for (const [path, markIndex] of indexes) {
     const id = path.slice(records.length + 1, -UNCONFIRMED_SUFFIX.length)
-    if (path !== `${records}/${only ?? id}${UNCONFIRMED_SUFFIX}`) continue
+    if (path !== `${records}/${onlyId ?? id}${UNCONFIRMED_SUFFIX}`) continue
     if (!(await removeOlder(`${directory}/${id}`, markIndex))) continue
     await removeOlder(`${records}/${id}`, markIndex)
     yield id

@@ -9,7 +9,7 @@ import { Agent } from '../../src/agents/register/agent.ts'
 import { Engine } from '../../src/agents/registrator/engine.ts'
 import { Follower, type FollowOptions } from '../../src/agents/registrator/follower.ts'
 import type { ContainerRules } from '../../src/agents/registrator/metadata.ts'
-import { settleAnnouncing } from '../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
 import { eventually } from './eventually.ts'
 import { FakeEngine } from './fake-engine.ts'
 import { FakeKeyStore } from './fake-key-store.ts'
@@ -25,7 +25,7 @@ export const WEB = { name: 'web', ports: { '80/tcp': 32_768 } }
 export async function followerRig(options: Partial<FollowOptions> = {}, rules: Partial<ContainerRules> = {}) {
   const fake = await FakeEngine.start()
   const store = new FakeKeyStore()
-  const { agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 1_000 }) } = options
+  const { agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 1_000 }) } = options
   let listed = 0
   const onListed = async (): Promise<void> => void listed++
   const engine = new Engine(`unix://${fake.path}`)

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { parseLayouts } from '../../../src/catalog/layouts/keys.ts'
 import type { LayoutName } from '../../../src/catalog/layouts/layout.ts'
-import { type AnnounceSettings, settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { type AnnounceSettings, resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { wholeSeconds } from '../cli/connection.ts'
 import { ourVariable, variable } from '../cli/endpoints.ts'
@@ -97,7 +97,7 @@ export function announcingOf(
   const { ttl, ttlRefresh, resync } = flags
   const chosen = flags.layout === undefined ? layouts : parseLayouts(flags.layout)
   const place = { prefix: flags.prefix ?? prefix, domain: flags.domain ?? domain }
-  return settleAnnouncing({
+  return resolveAnnounceOptions({
     resync,
     ...(ttl === undefined ? {} : { ttl }),
     ...(ttlRefresh === undefined ? {} : { refresh: ttlRefresh }),

@@ -8,7 +8,7 @@
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type DiscoverOptions, discover, type InstanceList } from '../../../src/catalog/discover.ts'
-import { instancesIn, placeOf, topOf } from '../../../src/catalog/instance-list.ts'
+import { instancesIn, resolveLookup, servicesRootOf } from '../../../src/catalog/instance-list.ts'
 import { readAllServices, readService, readValues } from '../../../src/catalog/reading.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
@@ -111,9 +111,10 @@ async function run(name: string | undefined, flags: DiscoverFlags): Promise<numb
 
 /** It is only a hint, so a store that has gone away meanwhile does not end the command. */
 async function sayIfUnknown(client: MusterClient, name: string, options: DiscoverOptions): Promise<void> {
-  const place = placeOf(name, options)
+  const place = resolveLookup(name, options)
   const read = await readValues(client, place.directory, options).catch(() => undefined)
-  if (read?.isThere === false) say(`there is no service "${place.name}" below ${topOf(options)} yet: waiting for it`)
+  if (read?.isThere === false)
+    say(`there is no service "${place.name}" below ${servicesRootOf(options)} yet: waiting for it`)
 }
 
 interface Listed {
@@ -133,12 +134,13 @@ async function listInstances(
   options: DiscoverOptions,
   form: InstanceForm,
 ): Promise<Listed> {
-  const place = placeOf(name, options)
+  const place = resolveLookup(name, options)
   const { addresses, records, index, isKnown, isStale } = await readService(client, place, options)
   const instances = instancesIn(place, addresses, records)
   write(instanceText({ name: place.name, instances, index, stale: isStale }, form))
   if (instances.length > 0) return { status: EXIT.done, isStale }
-  if (!isKnown) say(`there is no service "${place.name}" below ${topOf(options)}: "muster discover" lists the services`)
+  if (!isKnown)
+    say(`there is no service "${place.name}" below ${servicesRootOf(options)}: "muster discover" lists the services`)
   else if (instancesIn({ ...place, healthyOnly: false }, addresses, records).length > 0) {
     say(`no instance of "${place.name}" is healthy: --all says why`)
   }

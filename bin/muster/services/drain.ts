@@ -10,11 +10,11 @@ import { type Command, Option } from 'commander'
 import { isCrashed } from '../../../src/catalog/crash.ts'
 import { discover } from '../../../src/catalog/discover.ts'
 import { drainDirectory, LOCAL_DRAIN } from '../../../src/catalog/drain.ts'
-import { instancesIn, placeOf, type ServicePlace } from '../../../src/catalog/instance-list.ts'
+import { instancesIn, resolveLookup, type ServiceLookup } from '../../../src/catalog/instance-list.ts'
 import { instanceId } from '../../../src/catalog/names.ts'
 import { readService, readValues } from '../../../src/catalog/reading.ts'
 import { REASON_CHARS_MAX, type ServiceInstance } from '../../../src/catalog/record.ts'
-import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
@@ -79,8 +79,8 @@ export function addDrainCommands(program: Command): void {
 }
 
 async function run(given: string, flags: DrainFlags, work: (run: Run) => Promise<void>): Promise<void> {
-  const { prefix } = settleAnnouncing(flags.prefix === undefined ? {} : { prefix: flags.prefix })
-  const place = placeOf(given, { prefix, healthyOnly: false })
+  const { prefix } = resolveAnnounceOptions(flags.prefix === undefined ? {} : { prefix: flags.prefix })
+  const place = resolveLookup(given, { prefix, healthyOnly: false })
   await using client = new MusterClient(await connectionOf(flags))
   const { addresses, records } = await readService(client, place, { quorum: true })
   const { name } = place
@@ -132,7 +132,8 @@ async function report(
   for await (const { instances } of discover(client, name, { prefix, healthyOnly: false, signal })) {
     const instance = instances.find((each) => each.id === id)
     // Addresses and records come over two streams, so an instance that has just lost its address may be missing for a moment.
-    if (instance === undefined && (await isListed(client, placeOf(name, { prefix, healthyOnly: false }), id))) continue
+    if (instance === undefined && (await isListed(client, resolveLookup(name, { prefix, healthyOnly: false }), id)))
+      continue
     if (isDone(instance)) return print(`${printable(id)}: ${instance?.status ?? 'not listed'}`)
   }
   throw new Error(
@@ -140,7 +141,7 @@ async function report(
   )
 }
 
-async function isListed(client: Run['client'], place: ServicePlace, id: string): Promise<boolean> {
+async function isListed(client: Run['client'], place: ServiceLookup, id: string): Promise<boolean> {
   const { addresses, records } = await readService(client, place, { quorum: true })
   return instancesIn(place, addresses, records).some((each) => each.id === id)
 }

@@ -4,7 +4,12 @@
  * Owns: which service and which instance a key belongs to, and the counts by state. How an address and a record make one instance is what
  * `muster discover` says, by the same code. Leaves to others: asking and following (`feed.ts`).
  */
-import { META_NAME, readInstance, UNCONFIRMED_SUFFIX, withMark } from '../../../src/catalog/layouts/services.ts'
+import {
+  META_NAME,
+  readInstance,
+  UNCONFIRMED_SUFFIX,
+  withUnconfirmedMark,
+} from '../../../src/catalog/layouts/services.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import type { InstanceStatus, ServiceInstance } from '../../../src/catalog/record.ts'
 import type { KeyEvent, Node } from '../../api/keys.ts'
@@ -162,7 +167,10 @@ export class Registry {
   #refresh(name: string, entry: Entry, id: string): void {
     const value = entry.addresses.get(id)
     const record = entry.records.get(id)
-    const instance = withMark(readInstance(name, id, value, record), entry.records.get(id + UNCONFIRMED_SUFFIX))
+    const instance = withUnconfirmedMark(
+      readInstance(name, id, value, record),
+      entry.records.get(id + UNCONFIRMED_SUFFIX),
+    )
     entry.shown = undefined
     const wasThere = entry.instances.delete(id)
     if (wasThere) this.#count -= 1

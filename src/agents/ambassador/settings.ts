@@ -3,7 +3,7 @@
  *
  * Owns: defaults, reading `NAME=ADDR`, what is refused before anything is opened.
  */
-import { type LookOptions, placeOf } from '../../catalog/instance-list.ts'
+import { type LookOptions, resolveLookup } from '../../catalog/instance-list.ts'
 import { CodedError } from '../../platform/coded-error.ts'
 
 /** Every code of an AmbassadorError. Never reused. */
@@ -75,7 +75,7 @@ export function parseListeners(words: readonly string[], look: LookOptions): rea
     const at = word.indexOf('=')
     if (at < 1) throw bad(`"${word}" is not NAME=ADDRESS: for one service alone, add --listen`)
     const service = word.slice(0, at)
-    placeOf(service, look)
+    resolveLookup(service, look)
     return { service, listen: parseListen(word.slice(at + 1)) }
   })
   if (listeners.length === 0) throw bad('no service given: expected NAME with --listen, or NAME=ADDRESS')

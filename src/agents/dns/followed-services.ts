@@ -5,7 +5,7 @@
  * address that comes before its record (`catalog/late-records.ts`).
  */
 
-import { instancesIn, type Values } from '../../catalog/instance-list.ts'
+import { instancesIn, type ValuesById } from '../../catalog/instance-list.ts'
 import { LateRecords } from '../../catalog/late-records.ts'
 import { metaDirectory, serviceDirectory } from '../../catalog/layouts/services.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
@@ -15,7 +15,7 @@ import type { ServiceSource, ServicesListener } from './dns-store.ts'
 import { RecordStreams } from './record-streams.ts'
 import { type Changes, Subtree, type SubtreeOptions } from './subtree.ts'
 
-const NONE: Values = new Map()
+const NONE: ValuesById = new Map()
 
 type Options = Omit<SubtreeOptions, 'onChange'> & { readonly client: ClusterClient }
 
@@ -23,7 +23,7 @@ interface Service {
   readonly name: string
   readonly late: LateRecords
   /** Undefined: they have not been read yet. */
-  records?: Values
+  records?: ValuesById
   /** Missing records are looked for once after each change, however many ask. */
   isLookedAt?: boolean
   looking?: Promise<void> | undefined
@@ -64,9 +64,9 @@ export class FollowedServices implements ServiceSource {
     const path = metaDirectory(this.#prefix, name)
     const service = this.#services.get(path)
     if (service === undefined) return []
-    if (service.isLookedAt !== true && !this.#subtree.isAway) {
+    if (service.isLookedAt !== true && !this.#subtree.isUnreachable) {
       service.isLookedAt = true
-      service.looking = service.late.look(this.#addressesOf(name), service.records ?? NONE, signal)
+      service.looking = service.late.fetchMissing(this.#addressesOf(name), service.records ?? NONE, signal)
     }
     const place = { name, directory: serviceDirectory(this.#prefix, name), records: path, healthyOnly: true }
     const listed = (): readonly ServiceInstance[] => {
@@ -81,11 +81,11 @@ export class FollowedServices implements ServiceSource {
     return service.looking?.then(listed) ?? listed()
   }
 
-  #addressesOf(name: string): Values {
+  #addressesOf(name: string): ValuesById {
     return this.#folders.get(name)?.values ?? NONE
   }
 
-  #take(path: string, records: Values): void {
+  #take(path: string, records: ValuesById): void {
     const service = this.#services.get(path)
     if (service === undefined) return
     service.records = records

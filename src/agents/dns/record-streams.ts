@@ -5,7 +5,7 @@
  * telling of an outage (`subtree.ts`, which meets the same).
  */
 import { setMaxListeners } from 'node:events'
-import type { Values } from '../../catalog/instance-list.ts'
+import type { ValuesById } from '../../catalog/instance-list.ts'
 import { readValues } from '../../catalog/reading.ts'
 import type { ClusterClient } from '../../client/cluster-client.ts'
 import { ApiError, isForbidden } from '../../client/errors.ts'
@@ -31,13 +31,13 @@ interface Group {
 export class RecordStreams {
   readonly #client: ClusterClient
   readonly #signal: AbortSignal
-  readonly #onRecords: (path: string, records: Values) => void
+  readonly #onRecords: (path: string, records: ValuesById) => void
   readonly #groups = new Set<Group>()
   readonly #running = new Set<Promise<unknown>>()
   #polls = 0
 
   /** @param onRecords Hears of each change. A directory that we may not read is empty. */
-  constructor(client: ClusterClient, signal: AbortSignal, onRecords: (path: string, records: Values) => void) {
+  constructor(client: ClusterClient, signal: AbortSignal, onRecords: (path: string, records: ValuesById) => void) {
     this.#client = client
     this.#signal = signal
     this.#onRecords = onRecords

@@ -7,7 +7,7 @@
  *
  * Every name above an existing one exists. Resolvers ask label by label, and take "no such name" for all that is below it (RFC 8020).
  */
-import { label } from '../../catalog/layouts/skydns2.ts'
+import { toDnsLabel } from '../../catalog/layouts/skydns2.ts'
 import type { ReadBudget } from '../../catalog/read-budget.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { ServiceSource } from './dns-store.ts'
@@ -145,7 +145,7 @@ function ofKind(instances: Instances, kind: string): Instances | undefined {
 
 /** By id, or else by tag. */
 function called(instances: Instances, which: string): Instances | undefined {
-  const byId = instances.filter(({ id }) => id.toLowerCase() === which || label(id) === which)
+  const byId = instances.filter(({ id }) => id.toLowerCase() === which || toDnsLabel(id) === which)
   const chosen = byId.length > 0 ? byId : instances.filter((one) => hasTag(one, which))
   const isBelow = (word: string): boolean => word.toLowerCase().endsWith(`.${which}`)
   return chosen.length > 0 || instances.some(({ id, tags }) => isBelow(id) || tags.some(isBelow)) ? chosen : undefined

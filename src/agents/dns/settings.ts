@@ -6,7 +6,7 @@
 import { type BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { parseAddress } from '../../catalog/names.ts'
-import { settleAnnouncing } from '../../catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../catalog/settings.ts'
 import { parseSubnet } from '../../platform/subnet.ts'
 import { OWN_NETWORKS } from './client-address.ts'
 import { DnsError } from './errors.ts'
@@ -70,7 +70,10 @@ export function settleDns(words: DnsFlags): DnsSettings {
   const datacenter = domainOf(words.datacenter || 'dc1')
   const { ttlMs = TTL_MS_DEFAULT } = words
   if (!(ttlMs >= 0 && ttlMs <= TTL_MS_MAX)) throw bad(`a time to live of ${ttlMs} ms: expected at most a day`)
-  const { prefix } = settleAnnouncing({ layouts: ['registrator'], ...(words.prefix ? { prefix: words.prefix } : {}) })
+  const { prefix } = resolveAnnounceOptions({
+    layouts: ['registrator'],
+    ...(words.prefix ? { prefix: words.prefix } : {}),
+  })
   // The longest first, or `skydns.local` would never be asked beside `local`.
   const inOrder = domains.toSorted((one, other) => other.length - one.length)
   const infixes = domains.flatMap((domain) => [`.service.${domain}.`, `.service.${datacenter}.${domain}.`])

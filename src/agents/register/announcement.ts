@@ -4,7 +4,7 @@
  * Owns: the status that follows from checks and drains, why and since when, and taking out what was critical for too long. Leaves to
  * others: the store (registration), looking (checks).
  */
-import { CRASH_SECONDS, crashed } from '../../catalog/crash.ts'
+import { CRASH_SECONDS, toCrashRecord } from '../../catalog/crash.ts'
 import { LOCAL_DRAIN } from '../../catalog/drain.ts'
 import { keysOf } from '../../catalog/layouts/keys.ts'
 import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
@@ -237,7 +237,7 @@ export class Announcement {
   /** Only where no successor has registered meanwhile. */
   async #recordCrash(reason: string, deadlineMs: number): Promise<void> {
     const { store, settings, log } = this.#around
-    const instance = crashed(this.#instance, reason, nowText())
+    const instance = toCrashRecord(this.#instance, reason, nowText())
     const signal = AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs - performance.now())))
     const layouts = settings.layouts.filter((layout) => layout === 'registrator')
     for (const { path, value } of keysOf(instance, layouts, { ...settings, exposedPort: instance.port })) {

@@ -49,7 +49,7 @@ export class KeyOwner {
   }
 
   /** Whether a key says whose the id is: the record where one stands apart, else what the first layout writes of the instance's own. */
-  tells({ tells, layout }: PlacedKey): boolean {
+  tells({ identifiesOwner: tells, layout }: PlacedKey): boolean {
     return tells === true && layout === this.#deciding
   }
 

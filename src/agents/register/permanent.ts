@@ -1,7 +1,7 @@
 /** Registrations without a TTL and without an agent, for services that run elsewhere. */
 import { isCrashed } from '../../catalog/crash.ts'
 import { RegisterError } from '../../catalog/errors.ts'
-import { instancesIn, placeOf } from '../../catalog/instance-list.ts'
+import { instancesIn, resolveLookup } from '../../catalog/instance-list.ts'
 import { keysOf } from '../../catalog/layouts/keys.ts'
 import { readService } from '../../catalog/reading.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
@@ -44,7 +44,7 @@ export async function allInstances(
   name: string,
   { prefix }: RegistrationSettings,
 ): Promise<readonly ServiceInstance[]> {
-  const place = placeOf(name, { prefix, healthyOnly: false })
+  const place = resolveLookup(name, { prefix, healthyOnly: false })
   const { addresses, records } = await readService(client, place, { quorum: true })
   return instancesIn(place, addresses, records)
 }

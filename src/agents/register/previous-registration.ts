@@ -15,9 +15,10 @@ export async function wasHealthyBefore(
   keys: readonly PlacedKey[],
   signal: AbortSignal,
 ): Promise<boolean> {
-  for (const { path, value, kind, tells } of keys) {
+  for (const { path, value, kind, identifiesOwner: tells } of keys) {
     // Beside an address the record tells whose it is, and stays when the address goes.
-    const hasAddressApart = tells === true && keys.some((other) => other.kind === 'own' && other.tells !== true)
+    const hasAddressApart =
+      tells === true && keys.some((other) => other.kind === 'own' && other.identifiesOwner !== true)
     if (kind !== 'own' || hasAddressApart) continue
     const found = await store.read(path, signal)
     const record = found === undefined ? undefined : parseRecord(name, id, found.value)

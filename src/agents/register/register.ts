@@ -4,7 +4,7 @@
  * Owns: the library's surface, what waiting calls end by. Leaves to others: everything it does (announcement).
  */
 
-import { type AnnounceOptions, settleAnnouncing } from '../../catalog/settings.ts'
+import { type AnnounceOptions, resolveAnnounceOptions } from '../../catalog/settings.ts'
 import { ApiError } from '../../client/errors.ts'
 import type { Keys } from '../../client/keys/keys.ts'
 import { closedError } from '../../client/transport/failures.ts'
@@ -73,7 +73,7 @@ const REFUSED_CLOSE_MS_MAX = 1_000
  * right to write there; ClientError `MUSTER_CLIENT_CLOSED`; the signal's reason.
  */
 export async function register(client: RegisterClient, options: RegisterOptions): Promise<Registered> {
-  const settings = settleAnnouncing(options)
+  const settings = resolveAnnounceOptions(options)
   const { signal, logger = SILENT } = options
   signal?.throwIfAborted()
   const outages = new WatchedOutages(logger)

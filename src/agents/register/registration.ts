@@ -313,7 +313,7 @@ export class Registration implements Renewable {
    * a record that is there is rewritten first. If that fails the address goes all the same.
    */
   async #sayWhyFirst(wanted: readonly PlacedKey[], signal: AbortSignal): Promise<void> {
-    const record = wanted.find(({ layout, tells }) => layout === 'registrator' && tells === true)
+    const record = wanted.find(({ layout, identifiesOwner: tells }) => layout === 'registrator' && tells === true)
     if (record === undefined || this.#held.get(record.path)?.sure !== true || !this.#held.lacks(record)) return
     await this.#attempt(record, new Map(), () => this.#write(record, signal))
   }
@@ -354,7 +354,7 @@ export class Registration implements Renewable {
   }
 
   #isWithin({ path, layout }: PlacedKey, signal: AbortSignal): Promise<boolean | undefined> {
-    const inside = this.#keysWhenHealthy().find((each) => each.tells === true && each.layout === layout)
+    const inside = this.#keysWhenHealthy().find((each) => each.identifiesOwner === true && each.layout === layout)
     return this.#keyOwner.isWithin(path, inside, signal)
   }
 

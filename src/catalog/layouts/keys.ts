@@ -1,7 +1,5 @@
 /**
- * The keys of an instance in all the layouts that were chosen.
- *
- * Owns: the table of layouts, and reading `--layout`.
+ * Computes the keys of an instance for the selected layouts, and parses `--layout`.
  */
 import { RegisterError } from '../errors.ts'
 import type { ServiceInstance } from '../record.ts'
@@ -25,16 +23,16 @@ export interface PlacedKey extends LayoutKey {
   readonly layout: LayoutName
 }
 
-/** Keys in the order in which they are written; removed in the reverse one. */
+/** Returns the keys in write order. They are removed in reverse order. */
 export function keysOf(
   instance: ServiceInstance,
   layouts: readonly LayoutName[],
-  place: Placement,
+  placement: Placement,
 ): readonly PlacedKey[] {
-  return layouts.flatMap((layout) => LAYOUTS[layout](instance, place).map((key) => ({ ...key, layout })))
+  return layouts.flatMap((layout) => LAYOUTS[layout](instance, placement).map((key) => ({ ...key, layout })))
 }
 
-/** Reads `a,b`. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` on a name that is none, or two that want the same keys. */
+/** Parses a comma-separated list. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` for an unknown layout, or two with the same keys. */
 export function parseLayouts(text: string): readonly LayoutName[] {
   const names = [...new Set(text.split(',').map((name) => name.trim()))]
   const unknown = names.find((name) => !Object.hasOwn(LAYOUTS, name))

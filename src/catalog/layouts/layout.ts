@@ -1,7 +1,5 @@
 /**
- * What a layout is: the keys by which an instance is registered, in the order in which they are written.
- *
- * Owns: the shapes. Pure, as all of this folder. Leaves to others: each layout's keys, and writing them (the registration).
+ * Types for layouts. A layout defines the keys under which an instance is registered, in write order. Nothing in this folder does I/O.
  */
 import type { ServiceInstance } from '../record.ts'
 
@@ -9,12 +7,12 @@ import type { ServiceInstance } from '../record.ts'
 export type LayoutName = 'registrator' | 'json' | 'skydns2' | 'skydns2-plain' | 'backends' | 'vulcand' | 'traefik1'
 
 /**
- * Whose a key is and how it ends:
- * - `own`: this instance's, with its TTL; removed with it.
- * - `common`: every instance of the service writes the same and keeps it alive; none removes it, the last one's TTL does.
- * - `shared`: permanent, written only where nothing is, never changed or removed: an administrator may have changed it.
- * - `directory`: this instance's, with its TTL; removed with all that is in it.
- * - `inside`: a permanent value within such a directory, with which it goes.
+ * The owner and lifetime of a key:
+ * - `own`: belongs to this instance, has its TTL, and is removed with it.
+ * - `common`: all instances of the service write and renew the same value. It expires after the last one is gone.
+ * - `shared`: permanent and only created if missing. It is never changed or removed, since an administrator may have edited it.
+ * - `directory`: belongs to this instance, has its TTL, and is removed recursively.
+ * - `inside`: a value without a TTL in such a directory. It is removed with the directory.
  */
 export type KeyKind = 'own' | 'common' | 'shared' | 'directory' | 'inside'
 
@@ -23,22 +21,22 @@ export interface LayoutKey {
   /** Empty for a directory. */
   readonly value: string
   readonly kind: KeyKind
-  /** Its value tells this instance from a successor under the same id, as far as the layout lets. */
-  readonly tells?: boolean
+  /** The value distinguishes this instance from a successor with the same id, as far as the layout allows. */
+  readonly identifiesOwner?: boolean
 }
 
-/** Where the trees are. */
+/** The settings that layouts use to build keys. */
 export interface Placement {
-  /** Directory of the services, clean; `/services`. Layouts `registrator` and `json`. */
+  /** The normalized services directory, such as `/services`. Used by the layouts `registrator` and `json`. */
   readonly prefix: string
-  /** Domain of SkyDNS, `skydns.local`. Layout `skydns2`. */
+  /** The SkyDNS domain, such as `skydns.local`. Used by the SkyDNS layouts. */
   readonly domain: string
-  /** The port within the container, or the instance's. Layout `backends`. */
+  /** The port inside the container, or else the instance's port. Used by the layout `backends`. */
   readonly exposedPort: number
 }
 
 /**
- * The keys of an instance in the order in which they are written; they are removed in the reverse one. An instance that is
- * not routable has none that a reader would take for an address.
+ * Returns the keys of an instance in write order. They are removed in reverse order. An instance that is not routable gets no key that a
+ * reader would use as an address.
  */
-export type Layout = (instance: ServiceInstance, place: Placement) => readonly LayoutKey[]
+export type Layout = (instance: ServiceInstance, placement: Placement) => readonly LayoutKey[]

@@ -1,52 +1,52 @@
 /**
- * The layouts `backends` (docker-register), `vulcand` and `traefik1`: what proxies of the v2 era are configured by.
+ * The layouts `backends` (docker-register), `vulcand` and `traefik1`, which configure proxies that read the etcd v2 API.
  *
- * Owns: their keys. The trees are those that these programs read by default, and their names are one part of a path.
+ * The paths are the defaults of these programs. Each name must be a single path segment.
  */
 import { createHash } from 'node:crypto'
-import { formatAddress, tidyName } from '../names.ts'
+import { formatAddress, sanitizeName } from '../names.ts'
 import { isRoutable, type ServiceInstance } from '../record.ts'
 import type { Layout } from './layout.ts'
 
-/** Length of an id of docker-register: that of a container's short id. */
+/** docker-register uses ids of this length, like a container's short id. */
 const SHORT_ID_CHARS = 12
 
 export const backendsLayout: Layout = (instance, { exposedPort }) => {
   if (!isRoutable(instance)) return []
-  const directory = `/backends/${tidyName(instance.name)}`
+  const directory = `/backends/${sanitizeName(instance.name)}`
   const shortId = createHash('sha256').update(instance.id).digest('hex').slice(0, SHORT_ID_CHARS)
   return [
     { path: `${directory}/port`, value: String(exposedPort), kind: 'common' },
-    { path: `${directory}/${shortId}`, value: formatAddress(instance), kind: 'own', tells: true },
+    { path: `${directory}/${shortId}`, value: formatAddress(instance), kind: 'own', identifiesOwner: true },
   ]
 }
 
 export const vulcandLayout: Layout = (instance) => {
   if (!isRoutable(instance)) return []
-  const directory = `/vulcand/backends/${tidyName(instance.name)}`
+  const directory = `/vulcand/backends/${sanitizeName(instance.name)}`
   return [
     { path: `${directory}/backend`, value: '{"Type":"http"}', kind: 'shared' },
     {
-      path: `${directory}/servers/${partOf(instance.id)}`,
+      path: `${directory}/servers/${toPathSegment(instance.id)}`,
       value: JSON.stringify({ URL: urlOf(instance) }),
       kind: 'own',
-      tells: true,
+      identifiesOwner: true,
     },
   ]
 }
 
-/** Traefik takes a directory without `url` for a broken server, so the directory is what ends, as a whole. */
+/** Traefik treats a directory without `url` as a broken server. So the directory has the TTL, and expires as a whole. */
 export const traefik1Layout: Layout = (instance) => {
   if (!isRoutable(instance)) return []
-  const directory = `/traefik/backends/${tidyName(instance.name)}/servers/${partOf(instance.id)}`
+  const directory = `/traefik/backends/${sanitizeName(instance.name)}/servers/${toPathSegment(instance.id)}`
   return [
     { path: directory, value: '', kind: 'directory' },
     { path: `${directory}/weight`, value: String(instance.weight), kind: 'inside' },
-    { path: `${directory}/url`, value: urlOf(instance), kind: 'inside', tells: true },
+    { path: `${directory}/url`, value: urlOf(instance), kind: 'inside', identifiesOwner: true },
   ]
 }
 
-function partOf(id: string): string {
+function toPathSegment(id: string): string {
   return id.replaceAll('/', '-')
 }
 

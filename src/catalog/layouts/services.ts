@@ -1,12 +1,9 @@
 /**
- * The layouts `registrator` and `json`: how an instance stands below the directory of services, and how it is read back.
+ * The layouts `registrator` and `json`, and how an instance is read back from either.
  *
- * `<prefix>/<service>/<id>` holds `ip:port`, which every tool of the v2 era reads, or the JSON record. With `registrator` the
- * record stands apart, at `<prefix>/<service>/_meta/<id>`: hidden, so that old readers never come across it. It is written before
- * the address and removed after it, so an address always has one; an instance without address but with a record is not there
- * for traffic.
- *
- * Owns: both layouts and the reading of either. Leaves to others: fetching keys, following changes (discover).
+ * `<prefix>/<service>/<id>` holds the JSON record (`json`), or `ip:port`, which every etcd v2 tool reads (`registrator`). With
+ * `registrator` the record is at `<prefix>/<service>/_meta/<id>`, hidden from older readers. It is written before the address and removed
+ * after it, so an address always has a record. An instance with a record but no address gets no traffic.
  */
 
 import { formatAddress, parseAddress } from '../names.ts'
@@ -20,15 +17,15 @@ import {
 } from '../record.ts'
 import type { Layout } from './layout.ts'
 
-/** Name of the hidden directory within a service's that holds the records. */
+/** The name of the hidden subdirectory that holds a service's records. */
 export const META_NAME = '_meta'
 
-/** After an id in that directory, it marks an instance that a member holds back from expiry. The value says until when. */
+/** The key `_meta/<id>~unconfirmed` marks an instance whose expiry a member is delaying. Its value is the end of that delay. */
 export const UNCONFIRMED_SUFFIX = '~unconfirmed'
-/** Characters of a service's name, an id and a bare address together. Longer ones are nobody's registration, and fit no record. */
+/** The longest name, id and address together for an instance without a record. Anything longer is not a registration, and fits no record. */
 const BARE_CHARS_MAX = 8 * 1024
 
-/** Directory of a service. @param prefix of all services, clean. */
+/** The directory of a service. @param prefix The normalized path of the services directory. */
 export function serviceDirectory(prefix: string, service: string): string {
   return `${prefix === '/' ? '' : prefix}/${service}`
 }
@@ -41,7 +38,7 @@ export function metaDirectory(prefix: string, service: string): string {
 export const registratorLayout: Layout = (instance, { prefix }) => {
   const { name, id } = instance
   const path = `${metaDirectory(prefix, name)}/${id}`
-  const meta = { path, value: renderRecord(instance), kind: 'own', tells: true } as const
+  const meta = { path, value: renderRecord(instance), kind: 'own', identifiesOwner: true } as const
   if (!isRoutable(instance)) return [meta]
   return [meta, { path: `${serviceDirectory(prefix, name)}/${id}`, value: formatAddress(instance), kind: 'own' }]
 }
@@ -50,17 +47,17 @@ export const jsonLayout: Layout = (instance, { prefix }) => {
   if (!isRoutable(instance)) return []
   const { name, id } = instance
   const path = `${serviceDirectory(prefix, name)}/${id}`
-  return [{ path, value: renderRecord(instance), kind: 'own', tells: true }]
+  return [{ path, value: renderRecord(instance), kind: 'own', identifiesOwner: true }]
 }
 
 /**
- * The instance of which these two values tell, of either layout; undefined when none is there to be known.
+ * Builds an instance from its keys in either layout. Returns undefined if they describe no instance.
  *
- * @param value of `<service>/<id>`: an address or a record; undefined when there is no such key.
- * @param meta of `<service>/_meta/<id>`; undefined when there is none, as with registrator itself and the layout `json`.
+ * A record without an address counts only if it is `critical` or `draining`. Otherwise the address was just removed or is not written yet.
+ * If the address and the record differ, the address wins, because clients are routed to it.
  *
- * A record without address is `critical` or `draining` on purpose; any other has lost its address or is about to get it, and counts
- * as not there. An address wins over a record that names another: it is what others are routed to.
+ * @param value The value of `<service>/<id>`, an address or a record. Undefined if the key does not exist.
+ * @param meta The value of `<service>/_meta/<id>`. Undefined with the original Registrator and the layout `json`.
  */
 export function readInstance(
   service: string,
@@ -68,17 +65,20 @@ export function readInstance(
   value: string | undefined,
   meta: string | undefined,
 ): ServiceInstance | undefined {
-  const told = meta === undefined ? undefined : parseRecord(service, id, meta)
-  if (value === undefined) return told === undefined || isRoutable(told) ? undefined : told
+  const record = meta === undefined ? undefined : parseRecord(service, id, meta)
+  if (value === undefined) return record === undefined || isRoutable(record) ? undefined : record
   const address = parseAddress(value)
   if (address === undefined) return parseRecord(service, id, value)
-  if (told !== undefined) return { ...told, ...address }
+  if (record !== undefined) return { ...record, ...address }
   if (service.length + id.length + value.length > BARE_CHARS_MAX) return undefined
   return makeInstance({ name: service, id, ...address, ttl: 0 })
 }
 
-/** @param mark The value of its mark, if it has one. */
-export function withMark(instance: ServiceInstance | undefined, mark: string | undefined): ServiceInstance | undefined {
+/** Flags an instance as unconfirmed. @param mark The value of its `~unconfirmed` key, if it has one. */
+export function withUnconfirmedMark(
+  instance: ServiceInstance | undefined,
+  mark: string | undefined,
+): ServiceInstance | undefined {
   if (instance === undefined || mark === undefined || !isRoutable(instance)) return instance
   const reason = `unconfirmed: it stopped renewing, and stays listed until ${mark}`.slice(0, REASON_CHARS_MAX)
   return { ...instance, unconfirmed: true, reason: reason.toWellFormed() }

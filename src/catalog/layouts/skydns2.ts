@@ -1,8 +1,7 @@
 /**
- * The layouts `skydns2` and `skydns2-plain`: `/skydns/<domain, reversed>/<service>/<id>` holds the record, from which SkyDNS answers.
+ * The layouts `skydns2` and `skydns2-plain`. SkyDNS reads the record from `/skydns/<reversed domain>/<service>/<id>`.
  *
- * Owns: the paths. In the first one names and ids are labels that DNS can carry; in the other they stand as they are written, as the
- * old registrator has them.
+ * `skydns2` converts names and ids to valid DNS labels. `skydns2-plain` keeps them as written, like the original Registrator.
  */
 import { createHash } from 'node:crypto'
 import { isRoutable, renderRecord } from '../record.ts'
@@ -15,36 +14,36 @@ const HASH_CHARS = 8
 export const skydns2Layout: Layout = (instance, { domain }) => {
   if (!isRoutable(instance)) return []
   const { name, id } = instance
-  const path = `${skydns2Directory(domain, name)}/${label(id)}`
-  return [{ path, value: renderRecord(instance), kind: 'own', tells: true }]
+  const path = `${skydns2Directory(domain, name)}/${toDnsLabel(id)}`
+  return [{ path, value: renderRecord(instance), kind: 'own', identifiesOwner: true }]
 }
 
 export const skydns2PlainLayout: Layout = (instance, { domain }) => {
   if (!isRoutable(instance)) return []
   const path = `${skydns2PlainDirectory(domain, instance.name)}/${instance.id}`
-  return [{ path, value: renderRecord(instance), kind: 'own', tells: true }]
+  return [{ path, value: renderRecord(instance), kind: 'own', identifiesOwner: true }]
 }
 
-/** Where the records of a service stand, each under a label. */
+/** The directory of a service's records in the layout `skydns2`. */
 export function skydns2Directory(domain: string, service: string): string {
-  return ['/skydns', ...partsOf(domain.toLowerCase()).map(label), label(service)].join('/')
+  return ['/skydns', ...reversedLabelsOf(domain.toLowerCase()).map(toDnsLabel), toDnsLabel(service)].join('/')
 }
 
-/** Where the records of a service stand, each under its instance's id. */
+/** The directory of a service's records in the layout `skydns2-plain`. */
 export function skydns2PlainDirectory(domain: string, service: string): string {
-  return ['/skydns', ...partsOf(domain), service].join('/')
+  return ['/skydns', ...reversedLabelsOf(domain), service].join('/')
 }
 
-/** The parts of a domain, the last one first. */
-function partsOf(domain: string): readonly string[] {
+/** The labels of a domain in reverse order. */
+function reversedLabelsOf(domain: string): readonly string[] {
   return domain
     .split('.')
     .filter((part) => part !== '')
     .reverse()
 }
 
-/** A label of DNS for any text. A long one is cut and told from others by a hash of the whole. */
-export function label(text: string): string {
+/** Converts any text to a DNS label. A long text is truncated, and a hash of it is appended to keep it unique. */
+export function toDnsLabel(text: string): string {
   const clean = text
     .toLowerCase()
     .replace(/[^a-z0-9-]/g, '-')

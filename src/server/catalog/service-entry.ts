@@ -5,7 +5,7 @@
  * tree holds anyway, so it takes less memory than its keys do. Whatever else is kept comes out of a bound for the whole catalog.
  */
 
-import { META_NAME, readInstance, UNCONFIRMED_SUFFIX, withMark } from '../../catalog/layouts/services.ts'
+import { META_NAME, readInstance, UNCONFIRMED_SUFFIX, withUnconfirmedMark } from '../../catalog/layouts/services.ts'
 import { isHost } from '../../catalog/names.ts'
 import { type InstanceStatus, isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { ListedInstance, ListedService } from '../../http/consul/ports.ts'
@@ -52,7 +52,10 @@ class InstanceEntry implements ListedInstance {
   }
 
   read(): ServiceInstance {
-    return withMark(readInstance(this.#service, this.id, this.value, this.record), this.mark) as ServiceInstance
+    return withUnconfirmedMark(
+      readInstance(this.#service, this.id, this.value, this.record),
+      this.mark,
+    ) as ServiceInstance
   }
 }
 
@@ -110,7 +113,7 @@ export class ServiceEntry implements ListedService {
     if (before?.value === address?.value && before?.record === record?.value && before?.mark === mark)
       return unchanged()
     const found = readInstance(this.name, id, address?.value, record?.value)
-    const instance = found !== undefined && isHost(found.host) ? withMark(found, mark) : undefined
+    const instance = found !== undefined && isHost(found.host) ? withUnconfirmedMark(found, mark) : undefined
     const old = before?.read()
     if (old === instance || (old !== undefined && JSON.stringify(old) === JSON.stringify(instance))) return unchanged()
     // One that recovers says so before it gets its address. Prometheus would drop it for a while if it were missing in between.

@@ -10,14 +10,14 @@ import { drainAt, reportsOf, resyncAll } from '../../../src/agents/register/cont
 import { type ServiceOptions, settleService } from '../../../src/agents/register/service.ts'
 import { StatusFile } from '../../../src/agents/register/status-file.ts'
 import { serveAgentStatus } from '../../../src/agents/register/status-pages.ts'
-import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 function rig(options: Partial<AgentOptions> = {}) {
   const store = new FakeKeyStore()
-  const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 1_000, ...options })
+  const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 1_000, ...options })
   onTestFinished(async () => {
     store.comeBack()
     await agent.close(false)

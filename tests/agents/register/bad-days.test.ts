@@ -6,7 +6,7 @@ import { Agent } from '../../../src/agents/register/agent.ts'
 import { clientStore } from '../../../src/agents/register/client-store.ts'
 import { OutageLog } from '../../../src/agents/register/outage-log.ts'
 import { settleService } from '../../../src/agents/register/service.ts'
-import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { closedError } from '../../../src/client/transport/failures.ts'
 import { startServer, testClock } from '../../../src/entry/server.ts'
 import { eventually, NEVER_MS } from '../../support/eventually.ts'
@@ -79,7 +79,13 @@ test('a restarted agent that cannot read what was left calls nothing critical be
     read: async (path) => (path === '/services/web/a' ? Promise.reject(closedError(true)) : undefined),
     write: async (_, value) => void written.push(value),
   }
-  const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 1000, takesOver: true })
+  const agent = new Agent({
+    store,
+    settings: resolveAnnounceOptions({}),
+    log: SILENT,
+    shutdownMs: 1000,
+    takesOver: true,
+  })
   onTestFinished(() => agent.close(false))
   agent.add(settleService({ ...WEB, port, check: '/' }, 600))
   const check = await eventually('a check', () => checks[0])

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { settleService } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
 import { parseRegistry } from '../../../src/agents/registrator/registry-uri.ts'
-import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { parseSeconds } from '../../../src/platform/duration.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
@@ -185,7 +185,7 @@ test('times are seconds, or as Go writes them', () => {
 
 describe('settings', () => {
   test('have the defaults of the specification', () => {
-    expect(settleAnnouncing({})).toEqual({
+    expect(resolveAnnounceOptions({})).toEqual({
       ...{
         ttl: 30,
         refreshMs: 10_000,
@@ -195,7 +195,7 @@ describe('settings', () => {
         domain: 'skydns.local',
       },
     })
-    expect(settleAnnouncing({ ttl: 9, resync: 0, prefix: '/a/' })).toMatchObject({
+    expect(resolveAnnounceOptions({ ttl: 9, resync: 0, prefix: '/a/' })).toMatchObject({
       refreshMs: 3_000,
       resyncMs: Number.POSITIVE_INFINITY,
       prefix: '/a',
@@ -211,7 +211,9 @@ describe('settings', () => {
     { prefix: 'x' },
     { prefix: '/a/../b' },
   ])('are refused: %j', (options) => {
-    expect(() => settleAnnouncing(options)).toThrow(expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }))
+    expect(() => resolveAnnounceOptions(options)).toThrow(
+      expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }),
+    )
   })
 
   test('a service without address and id gets those of this machine', () => {

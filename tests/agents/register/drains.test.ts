@@ -6,7 +6,7 @@ import { Agent } from '../../../src/agents/register/agent.ts'
 import { clientStore } from '../../../src/agents/register/client-store.ts'
 import { register } from '../../../src/agents/register/register.ts'
 import { settleService } from '../../../src/agents/register/service.ts'
-import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
 import { describeOnStores } from '../../support/store-servers.ts'
@@ -16,7 +16,7 @@ test('an instance that turns healthy before its drain was read gets no address',
   store.keys.set('/services/a/_drain/x', 'why')
   const [answer, read] = [Promise.withResolvers<void>(), store.read.bind(store)]
   store.read = (path) => (path.includes('_drain') ? answer.promise.then(() => read(path)) : read(path))
-  const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 5_000 })
+  const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 5_000 })
   onTestFinished(async () => void (await agent.close(true)))
   const service = settleService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
   agent.add(service)
@@ -32,7 +32,7 @@ test('an instance that turns healthy before its drain was read gets no address',
 test('a local undrain while the store is away removes the stored drain once it is back', async () => {
   const store = new FakeKeyStore()
   store.keys.set('/services/a/_drain/x', 'why')
-  const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 5_000 })
+  const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 5_000 })
   onTestFinished(async () => void (await agent.close(true)))
   agent.add(settleService({ name: 'a', id: 'x', host: 'h', port: 1 }, 30))
   await agent.settled()
@@ -46,7 +46,7 @@ test('a local undrain while the store is away removes the stored drain once it i
 
 test('the address goes also when the store refuses the record that says why', async () => {
   const store = new FakeKeyStore()
-  const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 100 })
+  const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 100 })
   onTestFinished(async () => void (await agent.close(false)))
   const service = settleService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
   agent.add(service, { status: 'passing', reason: '' })
@@ -60,7 +60,7 @@ test('the address goes also when the store refuses the record that says why', as
 describeOnStores('a drain in the store', (server) => {
   test('reaches each service of an agent, also one that is added later', async () => {
     const client = server.client()
-    const settings = settleAnnouncing({ refresh: 0.2, resync: 0 })
+    const settings = resolveAnnounceOptions({ refresh: 0.2, resync: 0 })
     const follow = client.followTogether.bind(client)
     const agent = new Agent({ store: clientStore(client, 5_000), settings, log: SILENT, shutdownMs: 5_000, follow })
     onTestFinished(async () => void (await agent.close(true)))

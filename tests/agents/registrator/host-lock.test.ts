@@ -7,7 +7,7 @@ import { settleService } from '../../../src/agents/register/service.ts'
 import { HostLock } from '../../../src/agents/registrator/host-lock.ts'
 import { removeStale } from '../../../src/agents/registrator/stale-entries.ts'
 import { makeInstance, renderRecord } from '../../../src/catalog/record.ts'
-import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
@@ -86,7 +86,7 @@ test('after a kill -9 the next one has the name, and announces all, before any e
   onTestFinished(() => void vi.useRealTimers())
   const store = new FakeKeyStore()
   store.expires = true
-  const settings = settleAnnouncing({})
+  const settings = resolveAnnounceOptions({})
   const services = Array.from({ length: 100 }, (_, at) => {
     return settleService({ name: 'web', id: `h1:${at}`, host: '10.0.0.5', port: 1 + at, agent: 'h1' }, settings.ttl)
   })
@@ -128,7 +128,7 @@ test('after a kill -9 the next one has the name, and announces all, before any e
 
 test("only a registrator's own stale entries are removed", async () => {
   const store = new FakeKeyStore()
-  const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 1_000 })
+  const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 1_000 })
   onTestFinished(async () => void (await agent.close(false)))
   agent.add(settleService({ name: 'web', id: 'h1:live:80', host: '10.0.0.5', port: 80, agent: 'h1' }, 30))
   await agent.settled()

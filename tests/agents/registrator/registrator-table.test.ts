@@ -9,7 +9,7 @@ import { Agent } from '../../../src/agents/register/agent.ts'
 import type { Container } from '../../../src/agents/registrator/container.ts'
 import type { ContainerRules } from '../../../src/agents/registrator/metadata.ts'
 import { parseRegistry } from '../../../src/agents/registrator/registry-uri.ts'
-import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
 import { followerRig } from '../../support/follower-rig.ts'
 
@@ -68,7 +68,7 @@ async function keysFor(said: Said, { registry = 'etcd://h:2379/services', ...rul
   const { layout, prefix, domain } = parseRegistry(registry)
   const store = new FakeKeyStore()
   const place = { ...(prefix === undefined ? {} : { prefix }), ...(domain === undefined ? {} : { domain }) }
-  const settings = settleAnnouncing({ layouts: [layout], ...place })
+  const settings = resolveAnnounceOptions({ layouts: [layout], ...place })
   const agent = new Agent({ store, settings, log: SILENT, shutdownMs: 1_000 })
   const { fake, follower } = await followerRig({ agent }, rules)
   fake.runAs(containerOf({ name: 'other', ports: [], address: '172.17.0.9' }, OTHER))

@@ -4,7 +4,7 @@ import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
 import { removeStale } from '../../../src/agents/registrator/stale-entries.ts'
 import { makeInstance, renderRecord } from '../../../src/catalog/record.ts'
-import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
 
 const ID = 'h1:web:80'
@@ -13,7 +13,7 @@ test('what another registrator of this host announces in a directory below is no
   const store = new FakeKeyStore()
   const agent = new Agent({
     store,
-    settings: settleAnnouncing({ prefix: '/services' }),
+    settings: resolveAnnounceOptions({ prefix: '/services' }),
     log: SILENT,
     shutdownMs: 1_000,
   })

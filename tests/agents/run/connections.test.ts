@@ -4,7 +4,7 @@ import { SILENT } from '../../../src/agents/log.ts'
 import { settleService } from '../../../src/agents/register/service.ts'
 import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
 import { SharedStream } from '../../../src/agents/run/shared-stream.ts'
-import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { NEVER_MS } from '../../support/eventually.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
 import { secureClientOf, startSecureOdd } from '../../support/secure-odd-server.ts'
@@ -60,7 +60,13 @@ test('a request times out while it waits behind one that hangs', async () => {
 test('unlisting gives one member only a part of its time', async () => {
   const { client } = await startRenderRig()
   const service = settleService({ name: 'web', host: '10.0.0.7', port: 80 }, 30)
-  const parts = { client, streams: new SharedStream(client), service, settings: settleAnnouncing({}), log: SILENT }
+  const parts = {
+    client,
+    streams: new SharedStream(client),
+    service,
+    settings: resolveAnnounceOptions({}),
+    log: SILENT,
+  }
   using instance = new OwnInstance({ ...parts, shutdownMs: 16_000 })
   instance.announce()
   await instance.agent.settled()
