@@ -1,6 +1,6 @@
 /** Rollouts that have stopped or cannot go on, and groups whose copies do not work. */
 import { failureIn } from '../rollout/decide.ts'
-import { groupOf, type Lane, lanesIn, ROLLOUTS } from '../rollout/records.ts'
+import { type Cohort, cohortsInListing, groupOf, ROLLOUTS_DIR } from '../rollout/records.ts'
 import { NONE_HEALTHY, progressText, type RolloutStatus, statusesOf } from '../rollout/status.ts'
 import { groupsNamedIn } from './groups.ts'
 import { type Finding, type Item, MINUTE_MS, spanText, step } from './item.ts'
@@ -15,12 +15,12 @@ const OWN_GROUPS_MAX = 20
 export async function* checkRollouts(source: Source): AsyncGenerator<Finding> {
   const login = await source.login()
   const coversAll = (pattern: string): boolean =>
-    pattern.endsWith('*') && `${ROLLOUTS}/`.startsWith(pattern.slice(0, -1))
+    pattern.endsWith('*') && `${ROLLOUTS_DIR}/`.startsWith(pattern.slice(0, -1))
   if (login === undefined || login.seesAll || login.readPatterns.some(coversAll))
-    return yield* checkBelow(source, ROLLOUTS)
+    return yield* checkBelow(source, ROLLOUTS_DIR)
   const groups = groupsNamedIn(login.readPatterns).slice(0, OWN_GROUPS_MAX)
-  for (const group of groups) yield* checkBelow(source, `${ROLLOUTS}/${encodeURIComponent(group)}`)
-  yield { unchecked: `${groups.length === 0 ? 'rollouts' : 'other rollouts'} (you may not read ${ROLLOUTS}/*)` }
+  for (const group of groups) yield* checkBelow(source, `${ROLLOUTS_DIR}/${encodeURIComponent(group)}`)
+  yield { unchecked: `${groups.length === 0 ? 'rollouts' : 'other rollouts'} (you may not read ${ROLLOUTS_DIR}/*)` }
 }
 
 async function* checkBelow(source: Source, directory: string): AsyncGenerator<Item> {
@@ -28,7 +28,7 @@ async function* checkBelow(source: Source, directory: string): AsyncGenerator<It
   // A failing check of `muster run` shows in its service and in its group. It is listed once, for the service.
   const services = await readCounts(source).catch(() => [])
   const listed = new Set(services.filter(({ critical }) => critical > 0).map(({ name }) => name.replaceAll('/', '.')))
-  for (const [group, lanes] of Map.groupBy(lanesIn(listing?.node ?? {}), groupOf)) {
+  for (const [group, lanes] of Map.groupBy(cohortsInListing(listing?.node ?? {}), groupOf)) {
     const statuses = statusesOf(lanes)
     // One item for a group: a refusal stops all its lanes.
     const [item] = [
@@ -39,7 +39,7 @@ async function* checkBelow(source: Source, directory: string): AsyncGenerator<It
   }
 }
 
-function stopped({ group, failure, target }: RolloutStatus, lanes: readonly Lane[]): Item | undefined {
+function stopped({ group, failure, target }: RolloutStatus, lanes: readonly Cohort[]): Item | undefined {
   if (failure === undefined) return undefined
   const steps = [step('See each copy', 'rollout status', group)]
   // There is none if a full store has stopped it, and then neither command would help.

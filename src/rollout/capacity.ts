@@ -1,35 +1,41 @@
-/** How many copies a rollout may take out of traffic. */
-import type { Report } from './records.ts'
+/** Computes how many participants of a rollout may be taken out of traffic at once. */
+import type { ParticipantReport } from './records.ts'
 
-/** Copies of `muster env` and `muster render` do not say, and count as serving while they are healthy. */
-export function isServing({ traffic, unhealthy, trying }: Report): boolean {
+/** Participants under `muster env` and `muster render` report no `traffic`. They count as serving while they are healthy. */
+export function isServing({ traffic, unhealthy, trying }: ParticipantReport): boolean {
   return traffic?.isServing !== false && unhealthy === undefined && trying === undefined
 }
 
-/** How many have to keep serving. The strictest copy decides. A lone copy has to change some time, so it needs none. */
-export function servingNeeded(copies: readonly Report[]): number {
-  if (copies.length === 1) return 0
-  return copies.reduce((most, { traffic }) => {
+/**
+ * The number of participants that must keep serving. The highest `--min-healthy` applies. A single participant must be updated at some
+ * point, so its minimum is 0.
+ */
+export function minServing(participants: readonly ParticipantReport[]): number {
+  if (participants.length === 1) return 0
+  return participants.reduce((most, { traffic }) => {
     const min = Number(traffic?.minHealthy) || 0
-    return Math.max(most, min > 0 && min < 1 ? Math.max(1, Math.floor(min * copies.length)) : min)
+    return Math.max(most, min > 0 && min < 1 ? Math.max(1, Math.floor(min * participants.length)) : min)
   }, 0)
 }
 
-/** Those of `waiting` that may all change at once. Copies without traffic come first: they cost nothing. */
-export function expendable<Id>(
-  waiting: readonly (readonly [Id, Report])[],
-  copies: readonly Report[],
-): readonly (readonly [Id, Report])[] {
-  const spare = Math.max(0, copies.filter(isServing).length - servingNeeded(copies))
+/**
+ * Returns the waiting participants that may all be updated at once. Participants that serve no traffic come first, because updating them
+ * costs no capacity.
+ */
+export function safeToUpdate<Id>(
+  waiting: readonly (readonly [Id, ParticipantReport])[],
+  participants: readonly ParticipantReport[],
+): readonly (readonly [Id, ParticipantReport])[] {
+  const spare = Math.max(0, participants.filter(isServing).length - minServing(participants))
   return [
     ...waiting.filter(([, one]) => !isServing(one)),
     ...waiting.filter(([, one]) => isServing(one)).slice(0, spare),
   ]
 }
 
-/** Whether a change leaves the service without any copy for a moment. */
-export function hasGap(copies: readonly Report[]): boolean {
-  return copies.length === 1 && copies[0]?.traffic?.restarts === true
+/** Whether an update leaves the service without any running instance for a moment. */
+export function causesDowntime(participants: readonly ParticipantReport[]): boolean {
+  return participants.length === 1 && participants[0]?.traffic?.restarts === true
 }
 
-export const GAP = 'there is only one copy, so there will be a gap while it restarts'
+export const DOWNTIME_WARNING = 'there is only one copy, so there will be a gap while it restarts'

@@ -1,31 +1,31 @@
 /**
- * What to do next in a rollout, from what is known of its lane.
+ * Decides the next transaction of a rollout from a view of its cohort.
  *
- * That knowledge may be old, and two copies may both believe that they lead. So each decision is a transaction that holds only while the
- * state is the one that was seen, and every decision of a lead writes the state.
+ * The view may be stale, and two participants may both believe that they are the coordinator. So each transaction is conditional on the
+ * `state` key being unchanged, and every decision of a coordinator writes that key.
  */
 
-import { hasGap } from './capacity.ts'
-import { busyCount, isSick, type Queue, queueOf } from './queue.ts'
+import { causesDowntime } from './capacity.ts'
+import { busyCount, isUnhealthy, queueOf, type UpdateQueue } from './queue.ts'
 import {
-  type Failure,
+  type Cohort,
   isConfirmed,
-  KEPT_SECONDS,
   keysOf,
-  type Lane,
   NO_ROUND,
-  type Report,
-  type State,
-  type Turn,
+  type ParticipantReport,
+  RECORD_TTL_SECONDS,
+  type RolloutFailure,
+  type RolloutState,
+  type UpdateSlot,
   type Version,
 } from './records.ts'
 
-/** Turns that are out at once, whatever the share. One transaction offers them all. */
-const TURNS_MAX = 2000
-const VANISHED = 'it ended or lost the store during its turn'
-const VANISHED_LATER = 'it was killed or lost the store soon after its turn'
+/** The most update slots that are offered at once, whatever the batch size. One transaction offers them all. */
+const SLOTS_MAX = 2000
+const LOST_DURING_TRIAL = 'it ended or lost the store during its turn'
+const LOST_AFTER_TRIAL = 'it was killed or lost the store soon after its turn'
 
-export type Write =
+export type RolloutWrite =
   | {
       readonly action: 'set'
       readonly key: string
@@ -35,229 +35,256 @@ export type Write =
     }
   | { readonly action: 'delete'; readonly key: string; readonly prevValue?: string }
 
-export interface Decision {
+export interface RolloutTxn {
   readonly conditions: readonly { readonly key: string; readonly prevIndex?: number; readonly prevExist?: false }[]
-  readonly changes: readonly Write[]
+  readonly changes: readonly RolloutWrite[]
 }
 
-/** Whether a version that a lead has read calls for a new round. One that is older than the target does not. */
-export function isNews({ state, stateIndex }: Lane, { id, index }: Version): boolean {
+/** Whether a version that the coordinator has read needs a new round. A version older than the target does not. */
+export function isNewerThanTarget({ state, stateIndex }: Cohort, { id, index }: Version): boolean {
   if (state === undefined) return true
-  // An index from the future is that of another cluster, from which the keys were copied.
+  // A target index above the state's own index comes from another cluster, from which the keys were copied.
   return id !== state.target.id && (index > state.target.index || state.target.index > stateIndex)
 }
 
-/** Begins a round. The turns of the last one are void from then on. */
-export function begin(
-  lane: Lane,
-  { paths, live, good, target }: Omit<State, 'round'>,
-  more: Partial<State> = {},
-): Decision {
-  return withState(lane, { paths, live, good, target, round: nextRound(lane, target), ...more })
+/** Starts a new round, which invalidates the update slots of the previous round. */
+export function beginRound(
+  cohort: Cohort,
+  { paths, live, good, target }: Omit<RolloutState, 'round'>,
+  more: Partial<RolloutState> = {},
+): RolloutTxn {
+  return writeState(cohort, { paths, live, good, target, round: nextRound(cohort, target), ...more })
 }
 
-/** Forgets the refusal, but not that an earlier change is the first suspect. */
-export function retried(lane: Lane, state: State): Decision {
+/** Starts a new round for the same target. It clears the refusal, but records in `since` that an earlier change is the first suspect. */
+export function retryRound(cohort: Cohort, state: RolloutState): RolloutTxn {
   const first = state.earlier?.version
-  return begin(
-    lane,
+  return beginRound(
+    cohort,
     first === undefined ? state : { ...state, target: { ...state.target, since: first.since ?? first.index } },
   )
 }
 
-export function nextRound({ stateIndex, state }: Lane, target: Version): number {
+export function nextRound({ stateIndex, state }: Cohort, target: Version): number {
   return Math.max(stateIndex, target.index, state?.round ?? 0) + 1
 }
 
-export interface Surroundings {
-  /** The other lanes of the group. */
-  readonly others?: readonly Lane[]
-  /** A failure in one of them, of a change that the target contains. */
-  readonly inherited?: Failure | undefined
-  /** The round is so young that it waits for copies that are starting. */
-  readonly isPatient?: boolean
+export interface CoordinatorContext {
+  /** The other cohorts of the group. */
+  readonly others?: readonly Cohort[]
+  /** A failure in another cohort, caused by a change that the target also contains. */
+  readonly inherited?: RolloutFailure | undefined
+  /** The round has only just begun, so it still waits for participants that are starting. */
+  readonly inGracePeriod?: boolean
 }
 
-/** @param share The part of all copies that may have a turn at once, from 0 to 1. */
-export function leadStep(
-  lane: Lane,
-  share: number,
-  { others = [], inherited, isPatient }: Surroundings = {},
-): Decision | undefined {
-  const { state, turns } = lane
+/**
+ * Returns the coordinator's next transaction, if any. @param batchFraction The fraction of all participants that may be updated at once,
+ * from 0 to 1.
+ */
+export function coordinatorStep(
+  cohort: Cohort,
+  batchFraction: number,
+  { others = [], inherited, inGracePeriod }: CoordinatorContext = {},
+): RolloutTxn | undefined {
+  const { state, slots } = cohort
   if (state === undefined) return undefined
-  const failure = failureIn(lane) ?? (state.earlier === undefined ? inherited : undefined)
-  if (failure !== state.failure) return withState(lane, { ...state, failure })
-  const withdrawal = withdrawTurns(lane, state)
-  if (withdrawal !== undefined || busyCount(lane) > 0) return withdrawal
-  const queue = queueOf(lane, state, others)
-  if (failure?.lane !== undefined && inherited === undefined) return begin(lane, state)
+  const failure = failureIn(cohort) ?? (state.earlier === undefined ? inherited : undefined)
+  if (failure !== state.failure) return writeState(cohort, { ...state, failure })
+  const withdrawal = withdrawSlots(cohort, state)
+  if (withdrawal !== undefined || busyCount(cohort) > 0) return withdrawal
+  const queue = queueOf(cohort, state, others)
+  if (failure?.lane !== undefined && inherited === undefined) return beginRound(cohort, state)
   if (failure !== undefined) {
-    // Where nothing works, a refused version can do no more harm, and may be the cure.
-    const earlier = { ...(refusalIn(lane) ?? failure), judge: undefined }
+    // If no program works, a refused version can do no more harm, and may be the fix.
+    const earlier = { ...(refusalIn(cohort) ?? failure), judge: undefined }
     return queue.isDown && queue.next.length > 0
-      ? begin(lane, state, { earlier, hasMissed: state.hasMissed })
+      ? beginRound(cohort, state, { earlier, hasMissed: state.hasMissed })
       : undefined
   }
-  if (queue.isSuspect && queue.next.length === 0) return withState(lane, { ...state, failure: state.earlier })
-  // The report of a killed copy lasts for a while. So nothing goes on until all that have passed have shown that they are alive.
-  if (turns.size > 0 && state.rollCall === undefined) return withState(lane, { ...state, rollCall: lane.stateIndex })
-  if ([...turns.values()].some(({ passed }) => passed !== state.rollCall)) return undefined
-  if (isPatient === true && queue.hasStarting && !queue.isDown) return undefined
-  if (queue.isThrough && !isConfirmed(state))
-    return withState(lane, { ...state, good: state.target, earlier: undefined })
-  return offerTurns(lane, state, queue, others, share)
+  if (queue.isSuspect && queue.next.length === 0) return writeState(cohort, { ...state, failure: state.earlier })
+  // The report of a killed participant remains until its TTL expires. So the rollout waits until every participant that has passed its
+  // trial has responded to a liveness check (`rollCall`).
+  if (slots.size > 0 && state.rollCall === undefined)
+    return writeState(cohort, { ...state, rollCall: cohort.stateIndex })
+  if ([...slots.values()].some(({ passed }) => passed !== state.rollCall)) return undefined
+  if (inGracePeriod === true && queue.hasStarting && !queue.isDown) return undefined
+  if (queue.isComplete && !isConfirmed(state))
+    return writeState(cohort, { ...state, good: state.target, earlier: undefined })
+  return offerSlots(cohort, state, queue, others, batchFraction)
 }
 
-function withdrawTurns(lane: Lane, state: State): Decision | undefined {
-  const { reports, turns, directory } = lane
-  const over = [...turns].filter(
+function withdrawSlots(cohort: Cohort, state: RolloutState): RolloutTxn | undefined {
+  const { reports, slots, directory } = cohort
+  const obsolete = [...slots].filter(
     ([id, { round, passed }]) =>
-      !isOpen(state, round) || !reports.has(id) || (passed !== undefined && isConfirmed(state)),
+      !isRoundActive(state, round) || !reports.has(id) || (passed !== undefined && isConfirmed(state)),
   )
-  if (over.length === 0) return undefined
-  // Compared, because a copy that seemed gone may have taken its turn since.
-  const deletes = over
-    .slice(0, TURNS_MAX)
-    .map(
-      ([id, turn]): Write => ({ action: 'delete', key: keysOf(directory).turn(id), prevValue: JSON.stringify(turn) }),
-    )
-  return withState(lane, over.some(([id]) => !reports.has(id)) ? { ...state, hasMissed: true } : state, deletes)
+  if (obsolete.length === 0) return undefined
+  // The deletes are conditional, because a participant that seemed gone may have taken its slot since.
+  const deletes = obsolete.slice(0, SLOTS_MAX).map(
+    ([id, slot]): RolloutWrite => ({
+      action: 'delete',
+      key: keysOf(directory).slot(id),
+      prevValue: JSON.stringify(slot),
+    }),
+  )
+  return writeState(cohort, obsolete.some(([id]) => !reports.has(id)) ? { ...state, hasMissed: true } : state, deletes)
 }
 
-/** The lanes of a group share one budget, so this also holds only while the others are as they were seen. */
-function offerTurns(
-  lane: Lane,
-  state: State,
-  queue: Queue,
-  others: readonly Lane[],
-  share: number,
-): Decision | undefined {
+/**
+ * Offers one slot to the canary, or a batch of slots once the canary has passed. The cohorts of a group share one batch size, so the
+ * transaction also requires the states of the other cohorts to be unchanged.
+ */
+function offerSlots(
+  cohort: Cohort,
+  state: RolloutState,
+  queue: UpdateQueue,
+  others: readonly Cohort[],
+  batchFraction: number,
+): RolloutTxn | undefined {
   const { round, target } = state
-  const isKnown =
-    queue.isProven || others.some((other) => (other.state?.good.index ?? 0) >= (target.change ?? target).index)
-  const isTriedElsewhere = others.some(({ turns, reports }) => [...turns.keys()].some((id) => reports.has(id)))
-  if (!isKnown && isTriedElsewhere && !queue.isDown) return undefined
+  const isCanaryDone =
+    queue.hasCanaryPassed || others.some((other) => (other.state?.good.index ?? 0) >= (target.change ?? target).index)
+  const hasCanaryElsewhere = others.some(({ slots, reports }) => [...slots.keys()].some((id) => reports.has(id)))
+  if (!isCanaryDone && hasCanaryElsewhere && !queue.isDown) return undefined
   const budget = others.reduce(
     (left, other) => left - busyCount(other),
-    Math.max(1, Math.floor(share * queue.copies.length)),
+    Math.max(1, Math.floor(batchFraction * queue.participants.length)),
   )
-  const count = Math.min(budget, queue.isProven ? TURNS_MAX : 1)
-  const gap = hasGap(queue.copies) && ({ hasGap: true } as const)
+  const count = Math.min(budget, queue.hasCanaryPassed ? SLOTS_MAX : 1)
+  const gap = causesDowntime(queue.participants) && ({ hasGap: true } as const)
   const offers = queue.next
-    .filter(([, { unhealthy }], at) => at < count || (at < TURNS_MAX && unhealthy !== undefined && isConfirmed(state)))
-    .map(([id, { name }]) => put(keysOf(lane.directory).turn(id), { round, name, isTaken: false, ...gap }))
+    .filter(([, { unhealthy }], at) => at < count || (at < SLOTS_MAX && unhealthy !== undefined && isConfirmed(state)))
+    .map(([id, { name }]) => put(keysOf(cohort.directory).slot(id), { round, name, isTaken: false, ...gap }))
   if (offers.length === 0) return undefined
-  return together([
-    withState(lane, { ...state, rollCall: undefined }, offers),
-    ...others.map((other) => asSeen(other, [])),
+  return combineTxns([
+    writeState(cohort, { ...state, rollCall: undefined }, offers),
+    ...others.map((other) => ifStateUnchanged(other, [])),
   ])
 }
 
-/** Also one that no lead has written down yet. A copy that stops in order gives its turn back first. */
-export function failureIn({ state, reports, turns }: Lane): Failure | undefined {
+/**
+ * The failure of the current round, even if no coordinator has recorded it yet. A taken slot without a report counts as a failure, because
+ * a participant that shuts down gracefully releases its slot first.
+ */
+export function failureIn({ state, reports, slots }: Cohort): RolloutFailure | undefined {
   if (state === undefined || state.failure !== undefined || isConfirmed(state)) return state?.failure
-  const lost = [...turns].find(([id, { round, isTaken }]) => isTaken && round === state.round && !reports.has(id))
-  return lost && { copy: lost[1].name, reason: lost[1].passed === undefined ? VANISHED : VANISHED_LATER }
+  const lost = [...slots].find(([id, { round, isTaken }]) => isTaken && round === state.round && !reports.has(id))
+  return lost && { copy: lost[1].name, reason: lost[1].passed === undefined ? LOST_DURING_TRIAL : LOST_AFTER_TRIAL }
 }
 
-export type Refusal = Failure & { readonly version: Version }
+export type VersionRefusal = RolloutFailure & { readonly version: Version }
 
-/** What a copy of this lane itself has refused. Of several versions that build on each other, the first is to blame. */
-export function refusalIn(lane: Lane): Refusal | undefined {
-  const { state } = lane
-  const [last, first] = [failureIn(lane), state?.earlier].filter((one) => one !== undefined && one.lane === undefined)
+/**
+ * The version that a participant of this cohort has refused, ignoring failures inherited from other cohorts. If several refused versions
+ * build on each other, the first is blamed.
+ */
+export function refusalIn(cohort: Cohort): VersionRefusal | undefined {
+  const { state } = cohort
+  const [last, first] = [failureIn(cohort), state?.earlier].filter((one) => one !== undefined && one.lane === undefined)
   return state && last && { ...last, version: (first ?? last).version ?? state.target }
 }
 
-/** The ids of the versions that a lane keeps in the store. */
-export function versionsOf(lane: Lane): readonly string[] {
+/** The ids of the versions that a cohort keeps in the store. */
+export function versionsOf(cohort: Cohort): readonly string[] {
   return [
     ...new Set(
-      [lane.state?.good, lane.state?.target, refusalIn(lane)?.version].flatMap((version) => version?.id ?? []),
+      [cohort.state?.good, cohort.state?.target, refusalIn(cohort)?.version].flatMap((version) => version?.id ?? []),
     ),
   ]
 }
 
-/** Whether a version is on trial, and will come to a verdict without anybody's help. */
-export function isUnderWay(lane: Lane, others: readonly Lane[]): boolean {
-  const { state, reports } = lane
-  if (state === undefined || isConfirmed(state) || failureIn(lane) !== undefined || [...reports.values()].every(isSick))
+/** Whether a version is on trial, and will be confirmed or refused without an operator's help. */
+export function isInProgress(cohort: Cohort, others: readonly Cohort[]): boolean {
+  const { state, reports } = cohort
+  if (
+    state === undefined ||
+    isConfirmed(state) ||
+    failureIn(cohort) !== undefined ||
+    [...reports.values()].every(isUnhealthy)
+  )
     return false
-  return [lane, ...others].some((one) => busyCount(one) > 0) || !queueOf(lane, state, others).lacksCapacity
+  return [cohort, ...others].some((one) => busyCount(one) > 0) || !queueOf(cohort, state, others).lacksCapacity
 }
 
-export type CopyStep =
-  /** The round of its trial is over. Go back. */
+export type ParticipantStep =
+  /** The round of the participant's trial has ended, so it must roll back. */
   | { readonly kind: 'abort' }
-  /** Write the decision and the report together. If that succeeds and there is a version, try it. */
+  /** Write the transaction and the report together. If that succeeds and `version` is set, try that version. */
   | {
       readonly kind: 'write'
-      readonly decision: Decision
-      readonly report: Report
+      readonly decision: RolloutTxn
+      readonly report: ParticipantReport
       readonly version?: string
       readonly hasGap?: true | undefined
     }
 
 /**
- * A copy needs to see only the state and its own turn.
- * @param report What it knows of itself, which may be more than the store does. @param isOnTrial It runs what its group has not confirmed.
+ * Returns a participant's next step. It needs only the state and the participant's own slot.
+ * @param report The participant's current report, which may be newer than the stored one. @param isOnTrial The participant runs a version
+ * that its group has not confirmed.
  */
-export function copyStep(lane: Lane, id: string, report: Report, isOnTrial = false): CopyStep | undefined {
-  const { state } = lane
+export function participantStep(
+  cohort: Cohort,
+  id: string,
+  report: ParticipantReport,
+  isOnTrial = false,
+): ParticipantStep | undefined {
+  const { state } = cohort
   if (state === undefined) return undefined
   const { name, runs, trying, refused } = report
-  if (refused !== undefined && isOpen(state, refused.round)) {
+  if (refused !== undefined && isRoundActive(state, refused.round)) {
     const failure = { copy: name, reason: refused.reason, judge: refused.isInTrial === true ? id : undefined }
-    return { kind: 'write', report, decision: withState(lane, { ...state, failure }) }
+    return { kind: 'write', report, decision: writeState(cohort, { ...state, failure }) }
   }
-  if (trying !== undefined && trying !== NO_ROUND && !isOpen(state, trying)) return { kind: 'abort' }
-  const turn = lane.turns.get(id)
-  if (!isOpen(state, turn?.round ?? state.round)) return undefined
-  const key = keysOf(lane.directory).turn(id)
-  const compared = turn && { prevValue: JSON.stringify(turn) }
-  const write = (change: Write) =>
-    ({ kind: 'write', report, decision: asSeen(lane, [{ ...change, ...compared }]) }) as const
-  // Whoever runs an unconfirmed target holds a turn, so that its death is noticed.
+  if (trying !== undefined && trying !== NO_ROUND && !isRoundActive(state, trying)) return { kind: 'abort' }
+  const slot = cohort.slots.get(id)
+  if (!isRoundActive(state, slot?.round ?? state.round)) return undefined
+  const key = keysOf(cohort.directory).slot(id)
+  const ifSlotUnchanged = slot && { prevValue: JSON.stringify(slot) }
+  const write = (change: RolloutWrite) =>
+    ({ kind: 'write', report, decision: ifStateUnchanged(cohort, [{ ...change, ...ifSlotUnchanged }]) }) as const
+  // A participant that runs an unconfirmed target holds a slot, so that the coordinator notices if it dies.
   if (
     runs === state.target.id &&
     !isConfirmed(state) &&
-    (turn !== undefined || (isOnTrial && state.earlier === undefined))
+    (slot !== undefined || (isOnTrial && state.earlier === undefined))
   ) {
-    const passed = trying === undefined ? (state.rollCall ?? turn?.passed ?? 0) : undefined
-    if (turn?.isTaken === true && turn.passed === passed) return undefined
+    const passed = trying === undefined ? (state.rollCall ?? slot?.passed ?? 0) : undefined
+    if (slot?.isTaken === true && slot.passed === passed) return undefined
     return write(put(key, { round: state.round, name, isTaken: true, passed }))
   }
-  if (turn === undefined || trying !== undefined || (turn.passed !== undefined && isConfirmed(state))) return undefined
-  if (runs === state.target.id || turn.isTaken) return write({ action: 'delete', key })
+  if (slot === undefined || trying !== undefined || (slot.passed !== undefined && isConfirmed(state))) return undefined
+  if (runs === state.target.id || slot.isTaken) return write({ action: 'delete', key })
   return {
-    ...write(put(key, { ...turn, isTaken: true })),
-    report: { ...report, trying: turn.round, refused: undefined },
+    ...write(put(key, { ...slot, isTaken: true })),
+    report: { ...report, trying: slot.round, refused: undefined },
     version: state.target.id,
-    hasGap: turn.hasGap,
+    hasGap: slot.hasGap,
   }
 }
 
-export function together(decisions: readonly Decision[]): Decision {
+export function combineTxns(decisions: readonly RolloutTxn[]): RolloutTxn {
   return {
     conditions: decisions.flatMap(({ conditions }) => conditions),
     changes: decisions.flatMap(({ changes }) => changes),
   }
 }
 
-export function withState(lane: Lane, state: State, more: readonly Write[] = []): Decision {
-  return asSeen(lane, [put(keysOf(lane.directory).state, state), ...more])
+export function writeState(cohort: Cohort, state: RolloutState, more: readonly RolloutWrite[] = []): RolloutTxn {
+  return ifStateUnchanged(cohort, [put(keysOf(cohort.directory).state, state), ...more])
 }
 
-export function asSeen({ directory, stateIndex }: Lane, changes: readonly Write[]): Decision {
+export function ifStateUnchanged({ directory, stateIndex }: Cohort, changes: readonly RolloutWrite[]): RolloutTxn {
   const key = keysOf(directory).state
   return { conditions: [stateIndex === 0 ? { key, prevExist: false } : { key, prevIndex: stateIndex }], changes }
 }
 
-function isOpen(state: State, round: number): boolean {
+function isRoundActive(state: RolloutState, round: number): boolean {
   return state.round === round && state.failure === undefined
 }
 
-function put(key: string, record: State | Turn): Write & { readonly action: 'set' } {
-  return { action: 'set', key, value: JSON.stringify(record), ttl: KEPT_SECONDS }
+function put(key: string, record: RolloutState | UpdateSlot): RolloutWrite & { readonly action: 'set' } {
+  return { action: 'set', key, value: JSON.stringify(record), ttl: RECORD_TTL_SECONDS }
 }

@@ -1,11 +1,11 @@
-/** What has become of one change in one group, for the pipeline that made it. */
-import { failureIn, type Refusal, refusalIn } from './decide.ts'
-import { isHealthy, isSick } from './queue.ts'
-import { type Failure, isConfirmed, type Lane, SEEN } from './records.ts'
+/** Determines the outcome of one change in one group, for the pipeline that made the change. */
+import { failureIn, refusalIn, type VersionRefusal } from './decide.ts'
+import { isHealthy, isUnhealthy } from './queue.ts'
+import { type Cohort, isConfirmed, type RolloutFailure, SEEN } from './records.ts'
 import { NONE_HEALTHY, statusOf } from './status.ts'
 
-/** The store indexes of its first and last key. */
-export interface Span {
+/** The store indexes of the first and last write of a change. */
+export interface IndexRange {
   readonly first: number
   readonly last: number
 }
@@ -13,58 +13,59 @@ export interface Span {
 export type GroupOutcome =
   | { readonly kind: 'done' }
   | { readonly kind: 'deserted' }
-  /** `failed`: a copy has refused this change. `blocked`: something else keeps it from the copies. */
-  | { readonly kind: 'failed' | 'blocked'; readonly failure: Failure }
+  /** `failed`: a participant has refused this change. `blocked`: something else keeps the change from reaching the participants. */
+  | { readonly kind: 'failed' | 'blocked'; readonly failure: RolloutFailure }
 
 /**
- * Undefined: it is on its way.
- * @param lanes Those of the group that follow the changed keys. @param span Undefined: their targets are meant.
+ * Returns undefined while the rollout is still in progress.
+ * @param cohorts The group's cohorts that follow the changed keys. @param range The change. If undefined, the cohorts' current targets are
+ * evaluated.
  */
-export function outcomeIn(lanes: readonly Lane[], span: Span | undefined): GroupOutcome | undefined {
-  const isBlamed = ({ version }: Refusal, { first, last }: Span): boolean => {
-    const hasPassed = lanes.some(({ state }) => (state?.good.index ?? 0) >= first)
+export function outcomeIn(cohorts: readonly Cohort[], range: IndexRange | undefined): GroupOutcome | undefined {
+  const isBlamed = ({ version }: VersionRefusal, { first, last }: IndexRange): boolean => {
+    const hasPassed = cohorts.some(({ state }) => (state?.good.index ?? 0) >= first)
     return (version.since ?? version.index) >= first && (!hasPassed || (version.change ?? version).index <= last)
   }
   const failure =
-    span === undefined
-      ? lanes.map(failureIn).find(Boolean)
-      : lanes.map(refusalIn).find((one) => one && isBlamed(one, span))
+    range === undefined
+      ? cohorts.map(failureIn).find(Boolean)
+      : cohorts.map(refusalIn).find((one) => one && isBlamed(one, range))
   if (failure !== undefined) return { kind: 'failed', failure }
-  const outcomes = lanes
+  const outcomes = cohorts
     .filter(({ reports }) => reports.size > 0)
-    .map((lane) => outcomeOf(lane, span?.first ?? lane.state?.target.index ?? 0))
+    .map((cohort) => outcomeOf(cohort, range?.first ?? cohort.state?.target.index ?? 0))
   if (outcomes.length === 0) return { kind: 'deserted' }
   return outcomes.every((one) => one?.kind === 'done')
     ? { kind: 'done' }
     : outcomes.find((one) => one?.kind === 'blocked')
 }
 
-export function hasSeen({ seen, state }: Lane, index: number): boolean {
+export function hasSeen({ seen, state }: Cohort, index: number): boolean {
   return Math.max(seen, state?.target.index ?? 0) >= index
 }
 
-function outcomeOf(lane: Lane, first: number): GroupOutcome | undefined {
-  const { state } = lane
-  const { failure } = statusOf(lane) ?? {}
+function outcomeOf(cohort: Cohort, first: number): GroupOutcome | undefined {
+  const { state } = cohort
+  const { failure } = statusOf(cohort) ?? {}
   if (state === undefined) return undefined
-  if (failure !== undefined && lane.seen === SEEN.full) return { kind: 'blocked', failure }
-  if (!hasSeen(lane, first)) return undefined
+  if (failure !== undefined && cohort.seen === SEEN.full) return { kind: 'blocked', failure }
+  if (!hasSeen(cohort, first)) return undefined
   const { good, target } = state
-  const copies = [...lane.reports.values()].filter(({ runs }) => runs !== undefined)
+  const participants = [...cohort.reports.values()].filter(({ runs }) => runs !== undefined)
   const isEverywhere =
     (isConfirmed(state) || good.index >= first) &&
-    copies.every(
+    participants.every(
       ({ runs, trying }) =>
         (runs === good.id || runs === target.id) &&
         (trying === undefined || (trying === state.round && !isConfirmed(state))),
     )
-  const failing = copies.find(({ problem }) => problem !== undefined)
+  const failing = participants.find(({ problem }) => problem !== undefined)
   if (isEverywhere && failing !== undefined)
     return { kind: 'blocked', failure: { copy: failing.name, reason: failing.problem ?? '' } }
-  if (isEverywhere && copies.some(isHealthy)) return { kind: 'done' }
+  if (isEverywhere && participants.some(isHealthy)) return { kind: 'done' }
   if (failure !== undefined) return { kind: 'blocked', failure }
-  const tried = copies.find(({ runs, abstains }) => runs === target.id || abstains === target.id)
-  if (tried === undefined || !copies.every(isSick)) return undefined
+  const tried = participants.find(({ runs, abstains }) => runs === target.id || abstains === target.id)
+  if (tried === undefined || !participants.every(isUnhealthy)) return undefined
   return {
     kind: 'blocked',
     failure: { copy: tried.name, reason: `${NONE_HEALTHY}: ${tried.problem ?? tried.unhealthy}` },

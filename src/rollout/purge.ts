@@ -1,71 +1,93 @@
 /**
- * Takes the old values of a key out of the versions that a lane has stored.
+ * Removes the old values of a purged key from the versions that a cohort has stored.
  *
- * Otherwise a purged secret would return to the history when its version is removed.
+ * Otherwise a purged secret would return to the history when its version is deleted.
  *
- * A present value takes the place of an old one only if the lane's target has it already. A service can name any key in a version, and must
- * learn nothing of a value that it may not read.
+ * The current value replaces an old one only if the cohort's target already contains it. A service can name any key in a version, and must
+ * not learn a value that it may not read.
  */
 
 import { isWithin } from '../document/node.ts'
 import { isShapeKey } from '../document/shape.ts'
-import { asSeen, begin, type Decision, failureIn, refusalIn, versionsOf, type Write } from './decide.ts'
+import { changesBetween, changesOverlap } from './confirmed-values.ts'
+import {
+  beginRound,
+  failureIn,
+  ifStateUnchanged,
+  type RolloutTxn,
+  type RolloutWrite,
+  refusalIn,
+  versionsOf,
+} from './decide.ts'
 import { hasSeen } from './outcome.ts'
-import { COPY_TTL_SECONDS, type Failure, keysOf, type Lane, type Version } from './records.ts'
-import { type Settings, savingOf, settingsIn, withPairs } from './settings.ts'
-import { changesBetween, overlap } from './verdicts.ts'
+import { type Cohort, keysOf, REPORT_TTL_SECONDS, type RolloutFailure, type Version } from './records.ts'
+import { loadSettings, mapPairs, settingsToWrites, type VersionSettings } from './settings.ts'
 
-export interface Purged {
+export interface PurgedKey {
   readonly key: string
-  /** The `modifiedIndex` of a key that exists. */
+  /** Returns the `modifiedIndex` of a key, or undefined if it does not exist. */
   readonly indexOf: (key: string) => number | undefined
 }
 
 /**
- * @param stored All keys with versions of this lane.
- * @returns `needed`: the group has refused the present value, so its copies can start only with the old one.
+ * @param stored All keys that hold versions of this cohort.
+ * @returns the transaction, or `needed` if the group has refused the current value, so that its participants can start only with the old
+ * one.
  */
-export function purgeLane(lane: Lane, stored: ReadonlyMap<string, string>, purged: Purged): Decision | 'needed' {
-  const { directory, state } = lane
-  const target = state && settingsIn(stored, directory, state.target.id)
+export function purgeCohort(
+  cohort: Cohort,
+  stored: ReadonlyMap<string, string>,
+  purged: PurgedKey,
+): RolloutTxn | 'needed' {
+  const { directory, state } = cohort
+  const target = state && loadSettings(stored, directory, state.target.id)
   const newest = new Map([...(target?.values.values() ?? [])].flat())
   const presentValue = (key: string): string | undefined =>
-    hasSeen(lane, purged.indexOf(key) ?? Number.POSITIVE_INFINITY) ? newest.get(key) : undefined
+    hasSeen(cohort, purged.indexOf(key) ?? Number.POSITIVE_INFINITY) ? newest.get(key) : undefined
   const versions = new Map(
-    versionsOf(lane)
-      .flatMap((id) => settingsIn(stored, directory, id) ?? [])
-      .map((old) => [old.id, { old, clean: cleaned(old, purged.key, presentValue) }]),
+    versionsOf(cohort)
+      .flatMap((id) => loadSettings(stored, directory, id) ?? [])
+      .map((old) => [old.id, { old, clean: withoutOldValues(old, purged.key, presentValue) }]),
   )
   const kept = [...versions.values()]
     .filter(({ old, clean }) => old.id === clean.id)
     .map(({ old }) => keysOf(directory).values(old.id))
   const deletes = [...stored.keys()]
     .filter((key) => !kept.some((one) => key.startsWith(one)))
-    .map((key): Write => ({ action: 'delete', key }))
-  if (state === undefined || kept.length === versions.size) return asSeen(lane, deletes)
-  const failure = failureIn(lane)
-  const [good, refused] = [state.good, refusalIn(lane)?.version ?? state.target].map(({ id }) => versions.get(id))
+    .map((key): RolloutWrite => ({ action: 'delete', key }))
+  if (state === undefined || kept.length === versions.size) return ifStateUnchanged(cohort, deletes)
+  const failure = failureIn(cohort)
+  const [good, refused] = [state.good, refusalIn(cohort)?.version ?? state.target].map(({ id }) => versions.get(id))
   const suspects = good && refused && (failure ?? state.earlier) ? changesBetween(good.old, refused.old) : []
-  if (good !== undefined && overlap(suspects, changesBetween(good.old, good.clean))) return 'needed'
-  const renamed = (version: Version): Version => ({ ...version, id: versions.get(version.id)?.clean.id ?? version.id })
-  // Agents before 2.0.0 may quote the value behind the colon of a reason.
-  const unquoted = (one: Failure | undefined): Failure | undefined =>
-    one && { ...one, reason: one.reason.replace(/: .*/s, ''), version: one.version && renamed(one.version) }
-  const isLifted = suspects.some(([key, value]) => isWithin(purged.key, key) && presentValue(key) !== value)
-  const next = { ...state, good: renamed(state.good), target: renamed(state.target) }
-  const { conditions, changes } = begin(
-    lane,
+  if (good !== undefined && changesOverlap(suspects, changesBetween(good.old, good.clean))) return 'needed'
+  const withNewId = (version: Version): Version => ({
+    ...version,
+    id: versions.get(version.id)?.clean.id ?? version.id,
+  })
+  // Agents before 2.0.0 may quote the value after the colon of a reason.
+  const redactFailure = (one: RolloutFailure | undefined): RolloutFailure | undefined =>
+    one && { ...one, reason: one.reason.replace(/: .*/s, ''), version: one.version && withNewId(one.version) }
+  const clearsRefusal = suspects.some(([key, value]) => isWithin(purged.key, key) && presentValue(key) !== value)
+  const next = { ...state, good: withNewId(state.good), target: withNewId(state.target) }
+  const { conditions, changes } = beginRound(
+    cohort,
     next,
-    isLifted ? {} : { failure: unquoted(failure), earlier: unquoted(state.earlier), isAccepted: state.isAccepted },
+    clearsRefusal
+      ? {}
+      : { failure: redactFailure(failure), earlier: redactFailure(state.earlier), isAccepted: state.isAccepted },
   )
   const saves = [...versions.values()].flatMap(({ old, clean }) =>
-    old.id === clean.id ? [] : savingOf(directory, clean),
+    old.id === clean.id ? [] : settingsToWrites(directory, clean),
   )
-  return { conditions, changes: [...deletes, ...saves, ...changes, ...withoutRefusals(lane)] }
+  return { conditions, changes: [...deletes, ...saves, ...changes, ...withoutRefusals(cohort)] }
 }
 
-function cleaned(settings: Settings, top: string, presentValue: (key: string) => string | undefined): Settings {
-  return withPairs(settings, (pairs) =>
+function withoutOldValues(
+  settings: VersionSettings,
+  top: string,
+  presentValue: (key: string) => string | undefined,
+): VersionSettings {
+  return mapPairs(settings, (pairs) =>
     pairs.flatMap(([key, old]) => {
       const value = isWithin(top, key) && !isShapeKey(key) ? presentValue(key) : old
       return value === undefined ? [] : [[key, value] as const]
@@ -73,14 +95,17 @@ function cleaned(settings: Settings, top: string, presentValue: (key: string) =>
   )
 }
 
-/** The copies drop them too in a new round, but only after the history has been purged. */
-function withoutRefusals({ directory, reports }: Lane): readonly Write[] {
+/**
+ * Removes refusals from the stored reports. The participants drop them too in a new round, but that would be after the history has been
+ * purged.
+ */
+function withoutRefusals({ directory, reports }: Cohort): readonly RolloutWrite[] {
   return [...reports]
     .filter(([, { refused }]) => refused !== undefined)
     .map(([id, report]) => ({
       action: 'set',
       key: keysOf(directory).report(id),
       value: JSON.stringify({ ...report, refused: undefined }),
-      ttl: COPY_TTL_SECONDS,
+      ttl: REPORT_TTL_SECONDS,
     }))
 }

@@ -1,61 +1,69 @@
-/** Which copies are next. Only a copy that worked before can show that a change is bad, so sick ones neither go first nor hold anybody up. */
-import { expendable } from './capacity.ts'
-import { isConfirmed, type Lane, type Report, type State } from './records.ts'
+/**
+ * Chooses the participants to update next, starting with the canary. Only a participant that worked before can show that a change is bad,
+ * so unhealthy participants neither become the canary nor delay the others.
+ */
+import { safeToUpdate } from './capacity.ts'
+import { type Cohort, isConfirmed, type ParticipantReport, type RolloutState } from './records.ts'
 
-type Entry = readonly [id: string, report: Report]
+type Candidate = readonly [id: string, report: ParticipantReport]
 
-export interface Queue {
-  /** All of the group that have started. */
-  readonly copies: readonly Report[]
-  /** Those of the lane that may have a turn now, the first first. */
-  readonly next: readonly Entry[]
-  /** The target works on some copy, or was accepted. */
-  readonly isProven: boolean
-  /** It works on all that are healthy. */
-  readonly isThrough: boolean
-  /** It contains a refused change, and has passed nowhere since. */
+export interface UpdateQueue {
+  /** All participants of the group that have started. */
+  readonly participants: readonly ParticipantReport[]
+  /** The cohort's participants that may get an update slot now, in order. Until the canary has passed, the first of them is the canary. */
+  readonly next: readonly Candidate[]
+  /** The target works on at least one participant, or an operator has accepted it. */
+  readonly hasCanaryPassed: boolean
+  /** The target works on all healthy participants. */
+  readonly isComplete: boolean
+  /** The target contains a refused change, and has not passed any trial since. */
   readonly isSuspect: boolean
-  /** No program of the lane works. */
+  /** No program of the cohort works. */
   readonly isDown: boolean
-  /** Healthy copies wait, and none can be spared. */
+  /** Healthy participants are waiting, but none can be taken out of traffic. */
   readonly lacksCapacity: boolean
   readonly hasStarting: boolean
 }
 
-export function isSick({ unhealthy, problem }: Report): boolean {
+export function isUnhealthy({ unhealthy, problem }: ParticipantReport): boolean {
   return unhealthy !== undefined || problem !== undefined
 }
 
-export function isHealthy(report: Report): boolean {
-  return report.runs !== undefined && report.isStarting !== true && !isSick(report)
+export function isHealthy(report: ParticipantReport): boolean {
+  return report.runs !== undefined && report.isStarting !== true && !isUnhealthy(report)
 }
 
-export function queueOf(lane: Lane, state: State, others: readonly Lane[]): Queue {
+export function queueOf(cohort: Cohort, state: RolloutState, others: readonly Cohort[]): UpdateQueue {
   const { target, earlier, isAccepted = false } = state
-  const own = startedIn(lane)
-  const copies = [lane, ...others].flatMap(startedIn).map(([, report]) => report)
+  const own = startedParticipants(cohort)
+  const participants = [cohort, ...others].flatMap(startedParticipants).map(([, report]) => report)
   const waiting = own.filter(([, { runs }]) => runs !== target.id)
-  // Where copies keep dying, the one that spoke last is the most likely to be alive.
+  // If participants keep dying, the one that reported last is the most likely to be alive.
   if (state.hasMissed === true) waiting.reverse()
   else waiting.sort(([, a], [, b]) => byName(a, b))
-  const isSuspect = earlier !== undefined && [...lane.turns.values()].every(({ passed }) => passed === undefined)
-  const isDown = areDown(own.map(([, report]) => report))
+  const isSuspect = earlier !== undefined && [...cohort.slots.values()].every(({ passed }) => passed === undefined)
+  const isDown = areAllDown(own.map(([, report]) => report))
   const healthy = waiting.filter(([id, report]) => isHealthy(report) && (!isSuspect || id === earlier?.judge))
-  const sick = waiting.filter(
-    ([, report]) => isSick(report) && (isConfirmed(state) || report.abstains !== target.id) && (!isSuspect || isDown),
+  const unhealthy = waiting.filter(
+    ([, report]) =>
+      isUnhealthy(report) && (isConfirmed(state) || report.abstains !== target.id) && (!isSuspect || isDown),
   )
-  const canSpare = expendable(healthy, copies).length > 0
-  // Sick copies try a change only when no other can, in case it is their cure.
-  const eligible = isConfirmed(state) ? [...sick, ...healthy] : canSpare ? healthy : sick
-  const isProven =
+  const canSpare = safeToUpdate(healthy, participants).length > 0
+  // Unhealthy participants try a change only when no healthy one can, in case the change is their fix.
+  const eligible = isConfirmed(state) ? [...unhealthy, ...healthy] : canSpare ? healthy : unhealthy
+  const hasCanaryPassed =
     isAccepted || (!isSuspect && own.some(([, report]) => report.runs === target.id && isHealthy(report)))
-  // In a crash loop, those that have reported a failure are mostly dead by now.
-  const starting = waiting.filter(([, one]) => one.isStarting === true && !isSick(one) && one.abstains !== target.id)
+  // In a crash loop, most participants that have reported a failure are dead by now.
+  const starting = waiting.filter(
+    ([, one]) => one.isStarting === true && !isUnhealthy(one) && one.abstains !== target.id,
+  )
   return {
-    copies,
-    next: isAccepted ? waiting : [...(isDown && state.hasMissed ? starting : []), ...expendable(eligible, copies)],
-    isProven,
-    isThrough: isProven && healthy.length === 0,
+    participants,
+    next: isAccepted
+      ? waiting
+      : [...(isDown && state.hasMissed ? starting : []), ...safeToUpdate(eligible, participants)],
+    hasCanaryPassed,
+    isComplete: hasCanaryPassed && healthy.length === 0,
     isSuspect,
     isDown,
     lacksCapacity: !isAccepted && healthy.length > 0 && !canSpare,
@@ -63,12 +71,12 @@ export function queueOf(lane: Lane, state: State, others: readonly Lane[]): Queu
   }
 }
 
-/** How many copies are in their turn, on their way back, or about to stop the round. */
-export function busyCount({ state, reports, turns }: Lane): number {
+/** Counts the participants that are being updated, are rolling back, or are about to stop the round. */
+export function busyCount({ state, reports, slots }: Cohort): number {
   return [...reports].filter(
     ([id, { trying, refused }]) =>
       trying !== undefined ||
-      (turns.has(id) && turns.get(id)?.passed === undefined) ||
+      (slots.has(id) && slots.get(id)?.passed === undefined) ||
       (refused !== undefined && refused.round === state?.round && state.failure === undefined),
   ).length
 }
@@ -77,12 +85,12 @@ export function byName(a: { readonly name: string }, b: { readonly name: string 
   return Number(a.name > b.name) - Number(a.name < b.name)
 }
 
-/** Of copies that are killed again and again, some are always starting. So those count as down once most others are. */
-function areDown(copies: readonly Report[]): boolean {
-  const rest = copies.filter(({ unhealthy }) => unhealthy === undefined)
-  return 2 * rest.length < copies.length && rest.every(({ isStarting }) => isStarting)
+/** In a crash loop some participants are always starting. So starting participants count as down once a majority has failed. */
+function areAllDown(participants: readonly ParticipantReport[]): boolean {
+  const rest = participants.filter(({ unhealthy }) => unhealthy === undefined)
+  return 2 * rest.length < participants.length && rest.every(({ isStarting }) => isStarting)
 }
 
-function startedIn({ reports }: Lane): readonly Entry[] {
+function startedParticipants({ reports }: Cohort): readonly Candidate[] {
   return [...reports].filter(([, { runs }]) => runs !== undefined)
 }

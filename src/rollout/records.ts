@@ -1,21 +1,27 @@
 /**
- * The keys of a group, and what they hold. DESIGN.md has the table.
+ * The keys that a rollout group keeps in the store, and the records in them. DESIGN.md has a table.
  *
- * A record that cannot be read counts as missing, so that a stray write ends no agent.
+ * Stored names use the manual's words: a "copy" is a participant, the "lead" is the coordinator, a "turn" is an update slot, and a "lane"
+ * is a cohort.
+ *
+ * A record that cannot be parsed counts as missing, so that a stray write cannot crash an agent.
  */
 
-export const ROLLOUTS = '/_rollouts'
-/** Apart from the rest, so that a role can show the status without the settings. */
-export const VALUES = '/_rollout_values'
+export const ROLLOUTS_DIR = '/_rollouts'
+/** A separate directory, so that a role can read the status without reading the settings. */
+export const VALUES_DIR = '/_rollout_values'
 
-/** Of all keys that no copy holds. With a TTL they push no change out of the history, and a retired group leaves no data behind. */
-export const KEPT_SECONDS = 7 * 86_400
-/** Of a report. Well beyond an election, so that losing a member costs no copy its turn. */
-export const COPY_TTL_SECONDS = 15
+/**
+ * The TTL of all keys that are not tied to a live participant. Keys with a TTL push no change out of the history, and a retired group
+ * leaves no data behind.
+ */
+export const RECORD_TTL_SECONDS = 7 * 86_400
+/** Much longer than an election, so that a participant does not lose its update slot when a member fails. */
+export const REPORT_TTL_SECONDS = 15
 export const REASON_CHARS_MAX = 500
-/** In place of a round, for a copy that starts with a version which no lead has announced yet. */
+/** The round number of a participant that starts with a version that no coordinator has announced yet. */
 export const NO_ROUND = 0
-/** In place of an index in `seen`: the keys differ from the target, or the store has no room for the next step. */
+/** Special values of `seen`. `behind`: the keys differ from the target. `full`: the store is too full for the next step. */
 export const SEEN = { behind: -1, full: -2 } as const
 
 /** The configuration of a group at one moment. */
@@ -24,118 +30,121 @@ export interface Version {
   readonly id: string
   /** The store index at which it was read. */
   readonly index: number
-  /** The index of an earlier version that was never confirmed, if this one keeps a part of its change. */
+  /** The index of an earlier version that was never confirmed, if this version keeps a part of its change. */
   readonly since?: number | undefined
-  /** What led to it, if the history says. */
-  readonly change?: Change | undefined
+  /** The change that created this version, if the history has it. */
+  readonly change?: ChangeInfo | undefined
 }
 
-export interface Change {
+export interface ChangeInfo {
   readonly index: number
   readonly time?: string | undefined
   readonly author?: string | undefined
   readonly note?: string | undefined
 }
 
-export interface Failure {
+export interface RolloutFailure {
   readonly copy: string
   readonly reason: string
-  /** The id of the copy, if the version failed within its trial. Then another trial there shows whether a later change has cured it. */
+  /**
+   * The id of the participant, if the version failed during its trial. That participant is the canary again, to show whether a later change
+   * has fixed the problem.
+   */
   readonly judge?: string | undefined
-  /** What has failed. Default: the target. */
+  /** The version that failed. Default: the target. */
   readonly version?: Version | undefined
-  /** Where, if it was in another lane of the group. */
+  /** The directory of the cohort in which the version failed, if that was another cohort of the group. */
   readonly lane?: string | undefined
 }
 
-export interface State {
-  /** What the copies follow, and the parts of it that never wait. */
+export interface RolloutState {
+  /** The paths that the participants follow. `live` lists the parts of them that bypass rollouts. */
   readonly paths: readonly string[]
   readonly live: readonly string[]
-  /** The last version that reached all healthy copies. */
+  /** The last version that reached all healthy participants. */
   readonly good: Version
   readonly target: Version
-  /** Names one attempt to bring the target to all. */
+  /** Identifies one attempt to bring the target to all participants. */
   readonly round: number
   /** Why the round has stopped. */
-  readonly failure?: Failure | undefined
+  readonly failure?: RolloutFailure | undefined
   /** The failure of an earlier round, whose change the target still contains. */
-  readonly earlier?: Failure | undefined
-  /** An operator has declared the target good. Copies take it without a trial. */
+  readonly earlier?: RolloutFailure | undefined
+  /** An operator has declared the target good. Participants switch to it without a trial. */
   readonly isAccepted?: true | undefined
-  /** Copies that have passed answer by writing this number into their turns. */
+  /** The id of the current liveness check. Participants that have passed their trial respond by writing it into their slots. */
   readonly rollCall?: number | undefined
-  /** A turn of this round was offered to a copy that had died. */
+  /** A slot of this round was offered to a participant that had died. */
   readonly hasMissed?: true | undefined
 }
 
-/** What a copy says of itself. */
-export interface Report {
+/** The status that a participant publishes about itself. */
+export interface ParticipantReport {
   readonly name: string
-  /** The id of a version. Undefined until it has started. */
+  /** The id of the version that it runs. Undefined until it has started. */
   readonly runs?: string | undefined
-  /** The round whose version it tries, or is going back from. */
+  /** The round whose version it is trying, or is rolling back from. */
   readonly trying?: number | undefined
-  readonly refused?: Refused | undefined
-  /** Why its files or variables are not those of the version that it runs. */
+  readonly refused?: ReportedRefusal | undefined
+  /** Why its files or variables do not match the version that it runs. */
   readonly problem?: string | undefined
-  /** Why its program does not work. During a trial, this and the next say how it was before. */
+  /** Why its program does not work. During a trial, this field and `isStarting` keep their values from before the trial. */
   readonly unhealthy?: string | undefined
   /** Its program has neither worked nor failed yet. */
   readonly isStarting?: true | undefined
-  /** It is not healthy, and does not want to try this version for now. */
+  /** The id of a version that this unhealthy participant will not try for now. */
   readonly abstains?: string | undefined
-  /** It takes changes by a reload, and nothing checks the result. */
+  /** It applies changes by a reload, and nothing checks the result. */
   readonly isUnchecked?: true | undefined
-  /** Only copies of `muster run` say. */
-  readonly traffic?: CopyTraffic | undefined
+  /** Only participants under `muster run` report this. */
+  readonly traffic?: ParticipantTraffic | undefined
 }
 
-interface Refused {
+interface ReportedRefusal {
   readonly round: number
   readonly version: string
   readonly reason: string
-  /** False: it failed after it had passed. */
+  /** False if the version failed after it had passed its trial. */
   readonly isInTrial?: boolean
 }
 
-interface CopyTraffic {
-  /** It is healthy, and not drained. */
+interface ParticipantTraffic {
+  /** The participant is healthy, and not drained. */
   readonly isServing: boolean
-  /** How many copies have to keep serving. Below 1 it is a share of all. */
+  /** The number of participants that must keep serving. A value below 1 is a fraction of all. */
   readonly minHealthy: number
-  /** False: it takes changes by a reload. */
+  /** False if the participant applies changes by a reload. */
   readonly restarts: boolean
 }
 
-export interface Turn {
+export interface UpdateSlot {
   readonly round: number
-  /** Of the copy, whose report may be gone when this is needed. */
+  /** The participant's name, repeated here because its report may have expired when the name is needed. */
   readonly name: string
-  /** The copy has begun. */
+  /** The participant has begun its update. */
   readonly isTaken: boolean
-  /** The version works there. The number is the last roll call that the copy has answered. */
+  /** Set once the version has passed its trial. The value is the id of the last liveness check to which the participant responded. */
   readonly passed?: number | undefined
-  /** No other copy serves while this one restarts. */
+  /** No other participant serves while this one restarts. */
   readonly hasGap?: true
 }
 
-/** The keys of one lane at one moment. A lane holds those copies of a group that follow the same paths. */
-export interface Lane {
+/** The stored state of one cohort at one moment. A cohort consists of the participants of a group that follow the same paths. */
+export interface Cohort {
   readonly directory: string
-  readonly state: State | undefined
-  /** The `modifiedIndex` of its key; 0: there is none. */
+  readonly state: RolloutState | undefined
+  /** The `modifiedIndex` of the `state` key, or 0 if it does not exist. */
   readonly stateIndex: number
-  /** The id of the copy that hands out turns. */
+  /** The id of the coordinator: the participant that assigns update slots. */
   readonly lead: string | undefined
   /** The state reflects the configuration up to this store index. See also `SEEN`. */
   readonly seen: number
-  /** By the id of the copy, in the order in which they were last written. */
-  readonly reports: ReadonlyMap<string, Report>
-  readonly turns: ReadonlyMap<string, Turn>
+  /** By participant id, in the order in which they were last written. */
+  readonly reports: ReadonlyMap<string, ParticipantReport>
+  readonly slots: ReadonlyMap<string, UpdateSlot>
 }
 
-export interface LaneKey {
+export interface CohortKey {
   readonly path: string
   readonly value: string
   readonly modifiedIndex: number
@@ -147,83 +156,83 @@ export function keysOf(directory: string) {
     lead: `${directory}/lead`,
     seen: `${directory}/seen`,
     report: (id: string): string => `${directory}/copies/${id}`,
-    turn: (id: string): string => `${directory}/turns/${id}`,
-    values: (version: string): string => `${VALUES}${directory.slice(ROLLOUTS.length)}/${version}`,
+    slot: (id: string): string => `${directory}/turns/${id}`,
+    values: (version: string): string => `${VALUES_DIR}${directory.slice(ROLLOUTS_DIR.length)}/${version}`,
   }
 }
 
-/** The patterns on which the copies of a group need to read and write. */
-export function patternsFor(group: string): readonly string[] {
-  return [`${ROLLOUTS}/${group}/*`, `${VALUES}/${group}/*`]
+/** The key patterns that the participants of a group must be allowed to read and write. */
+export function permissionPatterns(group: string): readonly string[] {
+  return [`${ROLLOUTS_DIR}/${group}/*`, `${VALUES_DIR}/${group}/*`]
 }
 
-/** The same in words. */
-export function rightsFor(group: string): string {
-  return patternsFor(group).join(' and ')
+/** The patterns of `permissionPatterns`, as text for a message. */
+export function describePermissions(group: string): string {
+  return permissionPatterns(group).join(' and ')
 }
 
-export function groupOf({ directory }: Pick<Lane, 'directory'>): string {
+export function groupOf({ directory }: Pick<Cohort, 'directory'>): string {
   return directory.split('/')[2] ?? ''
 }
 
-/** The other lanes of its group. */
-export function othersOf(lane: Lane, lanes: readonly Lane[]): readonly Lane[] {
-  return lanes.filter((other) => other.directory !== lane.directory && groupOf(other) === groupOf(lane))
+/** Returns the other cohorts of the same group. */
+export function otherCohorts(cohort: Cohort, cohorts: readonly Cohort[]): readonly Cohort[] {
+  return cohorts.filter((other) => other.directory !== cohort.directory && groupOf(other) === groupOf(cohort))
 }
 
-export function isConfirmed({ good, target }: State): boolean {
+export function isConfirmed({ good, target }: RolloutState): boolean {
   return good.id === target.id
 }
 
-export function lanesOf(keys: readonly LaneKey[]): readonly Lane[] {
-  const byLane = new Map<string, LaneKey[]>()
+export function parseCohorts(keys: readonly CohortKey[]): readonly Cohort[] {
+  const byCohort = new Map<string, CohortKey[]>()
   for (const key of keys) {
     const directory = key.path.split('/', 4).join('/')
-    if (byLane.get(directory)?.push(key) === undefined) byLane.set(directory, [key])
+    if (byCohort.get(directory)?.push(key) === undefined) byCohort.set(directory, [key])
   }
-  return [...byLane].map(([directory, own]) => laneOf(directory, own))
+  return [...byCohort].map(([directory, own]) => parseCohort(directory, own))
 }
 
-export function laneOf(directory: string, keys: Iterable<LaneKey>): Lane {
-  const [reports, turns] = [new Map<string, Report>(), new Map<string, Turn>()]
-  const single = new Map<string, LaneKey>()
+export function parseCohort(directory: string, keys: Iterable<CohortKey>): Cohort {
+  const [reports, slots] = [new Map<string, ParticipantReport>(), new Map<string, UpdateSlot>()]
+  const single = new Map<string, CohortKey>()
   for (const key of [...keys].sort((a, b) => a.modifiedIndex - b.modifiedIndex)) {
     const [kind = '', id] = key.path.slice(directory.length + 1).split('/')
-    const record = id === undefined ? undefined : parsed<Report & Turn>(key.value)
+    const record = id === undefined ? undefined : tryParseJson<ParticipantReport & UpdateSlot>(key.value)
     if (id === undefined) single.set(kind, key)
     else if (typeof record?.name !== 'string') continue
     else if (kind === 'copies') reports.set(id, record)
-    else if (kind === 'turns') turns.set(id, record)
+    else if (kind === 'turns') slots.set(id, record)
   }
-  const state = parsed<State>(single.get('state')?.value ?? '')
-  const isWhole =
+  const state = tryParseJson<RolloutState>(single.get('state')?.value ?? '')
+  const isValid =
     state?.good?.id !== undefined && state.target?.id !== undefined && [state.paths, state.live].every(Array.isArray)
   return {
     directory,
-    state: isWhole ? state : undefined,
+    state: isValid ? state : undefined,
     stateIndex: single.get('state')?.modifiedIndex ?? 0,
     lead: single.get('lead')?.value,
     seen: Number(single.get('seen')?.value ?? 0),
     reports,
-    turns,
+    slots,
   }
 }
 
-interface Listed {
+interface ListingNode {
   readonly key?: string
   readonly value?: string
   readonly modifiedIndex?: number
-  readonly nodes?: readonly Listed[]
+  readonly nodes?: readonly ListingNode[]
 }
 
-/** Those in a recursive listing of all groups, of one group, or of one lane. */
-export function lanesIn(top: Listed): readonly Lane[] {
-  const keysIn = ({ key: path = '', value, modifiedIndex = 0, nodes = [] }: Listed): LaneKey[] =>
+/** Parses the cohorts in a recursive listing of all groups, of one group, or of one cohort. */
+export function cohortsInListing(top: ListingNode): readonly Cohort[] {
+  const keysIn = ({ key: path = '', value, modifiedIndex = 0, nodes = [] }: ListingNode): CohortKey[] =>
     value === undefined ? nodes.flatMap(keysIn) : [{ path, value, modifiedIndex }]
-  return lanesOf(keysIn(top))
+  return parseCohorts(keysIn(top))
 }
 
-function parsed<T>(text: string): T | undefined {
+function tryParseJson<T>(text: string): T | undefined {
   try {
     return JSON.parse(text) ?? undefined
   } catch {

@@ -1,27 +1,30 @@
 /** The keys and values of one version, and how they are stored. */
 import { createHash } from 'node:crypto'
-import type { Write } from './decide.ts'
-import { KEPT_SECONDS, keysOf } from './records.ts'
+import type { RolloutWrite } from './decide.ts'
+import { keysOf, RECORD_TTL_SECONDS } from './records.ts'
 
 const ID_CHARS = 32
 
-export type Pairs = readonly (readonly [key: string, value: string])[]
+export type KeyValuePairs = readonly (readonly [key: string, value: string])[]
 
-export interface Settings {
+export interface VersionSettings {
   readonly id: string
   /** By followed path. */
-  readonly values: ReadonlyMap<string, Pairs>
+  readonly values: ReadonlyMap<string, KeyValuePairs>
   readonly text: string
 }
 
-export function settingsOf(values: ReadonlyMap<string, Pairs>): Settings {
+export function settingsOf(values: ReadonlyMap<string, KeyValuePairs>): VersionSettings {
   const text = JSON.stringify(
     [...values].map(([path, pairs]) => [path, pairs.toSorted(([a], [b]) => (a < b ? -1 : 1))]),
   )
   return { id: hashOf(text), values, text }
 }
 
-export function withPairs({ values }: Settings, change: (pairs: Pairs, path: string) => Pairs): Settings {
+export function mapPairs(
+  { values }: VersionSettings,
+  change: (pairs: KeyValuePairs, path: string) => KeyValuePairs,
+): VersionSettings {
   return settingsOf(new Map([...values].map(([path, pairs]) => [path, change(pairs, path)])))
 }
 
@@ -29,15 +32,21 @@ export function hashOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, ID_CHARS)
 }
 
-/** @param count Of parts, for members with a small `--max-value-bytes`. */
-export function savingOf(directory: string, { id, text }: Settings, count = 1): readonly Write[] {
+/**
+ * Returns the writes that store a version. @param count The number of parts to split it into, for members with a small `--max-value-bytes`.
+ */
+export function settingsToWrites(directory: string, { id, text }: VersionSettings, count = 1): readonly RolloutWrite[] {
   const parts = count === 1 ? [text] : (text.match(new RegExp(`.{1,${Math.ceil(text.length / count)}}`, 'gsu')) ?? [])
-  return parts.map((value, at) => ({ action: 'set', key: partKey(directory, id, at), value, ttl: KEPT_SECONDS }))
+  return parts.map((value, at) => ({ action: 'set', key: partKey(directory, id, at), value, ttl: RECORD_TTL_SECONDS }))
 }
 
-/** Undefined: these keys do not hold that version. */
-export function settingsIn(stored: ReadonlyMap<string, string>, directory: string, id: string): Settings | undefined {
-  // Parts of an earlier split may follow the last one.
+/** Reassembles a version from its stored parts. Returns undefined if `stored` does not contain it. */
+export function loadSettings(
+  stored: ReadonlyMap<string, string>,
+  directory: string,
+  id: string,
+): VersionSettings | undefined {
+  // The hash identifies the last part, because leftover parts of an earlier split may follow it.
   const hash = createHash('sha256')
   for (let at = 0, text = ''; ; at += 1) {
     const part = stored.get(partKey(directory, id, at))

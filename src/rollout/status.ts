@@ -1,29 +1,29 @@
-/** A lane as people see it, in `muster rollout status` and in the console. */
-import { GAP, hasGap, isServing, servingNeeded } from './capacity.ts'
+/** The status of a cohort, as `muster rollout status` and the console show it. Their output calls a participant a "copy". */
+import { causesDowntime, DOWNTIME_WARNING, isServing, minServing } from './capacity.ts'
 import { failureIn } from './decide.ts'
-import { busyCount, byName, isSick, queueOf } from './queue.ts'
+import { busyCount, byName, isUnhealthy, queueOf } from './queue.ts'
 import {
-  type Failure,
+  type Cohort,
   groupOf,
   isConfirmed,
-  type Lane,
-  othersOf,
-  type Report,
+  otherCohorts,
+  type ParticipantReport,
+  type RolloutFailure,
+  type RolloutState,
   SEEN,
-  type State,
   type Version,
 } from './records.ts'
 
-const SHOWN_ID_CHARS = 8
-const FULL = 'the store is full; the rollout goes on when it has room'
-const BEHIND = 'the keys have changed since, and their rollout has not begun'
+const SHORT_ID_CHARS = 8
+const STORE_FULL_REASON = 'the store is full; the rollout goes on when it has room'
+const BEHIND_WARNING = 'the keys have changed since, and their rollout has not begun'
 export const NONE_HEALTHY = 'no copy is healthy'
-export const UNCHECKED =
+export const UNCHECKED_WARNING =
   'nothing checks the reload, so a bad change would reach all copies: give --check, or a check_cmd'
 
-export interface CopyStatus {
+export interface ParticipantStatus {
   readonly name: string
-  /** The id of the version that it runs, or ran before its turn. */
+  /** The id of the version that the participant runs, or ran before its trial. */
   readonly version: string | undefined
   readonly state: 'starting' | 'up to date' | 'waiting' | 'trying' | 'held back' | 'refused' | 'failing' | 'unhealthy'
   readonly reason?: string
@@ -35,31 +35,34 @@ export interface RolloutStatus {
   readonly phase: 'done' | 'rolling' | 'stopped'
   readonly target: Version
   readonly good: Version
-  readonly failure: Failure | undefined
-  /** How many copies run the target. */
+  readonly failure: RolloutFailure | undefined
+  /** The number of participants that run the target. */
   readonly updated: number
-  readonly copies: readonly CopyStatus[]
-  /** Why it waits, or that it interrupts the service. */
+  readonly copies: readonly ParticipantStatus[]
+  /** Why the rollout is waiting, or a warning that it interrupts the service. */
   readonly warning?: string
 }
 
-/** Undefined: the lane has no state. @param others The other lanes of its group. */
-export function statusOf(lane: Lane, others: readonly Lane[] = []): RolloutStatus | undefined {
-  if (lane.state === undefined) return undefined
-  const lead = lane.reports.get(lane.lead ?? '')
-  const found = failureIn(lane) ?? (lane.seen === SEEN.full && lead ? { copy: lead.name, reason: FULL } : undefined)
-  const state = { ...lane.state, failure: found && { copy: found.copy, reason: found.reason } }
+/** Returns undefined if the cohort has no state. @param others The other cohorts of its group. */
+export function statusOf(cohort: Cohort, others: readonly Cohort[] = []): RolloutStatus | undefined {
+  if (cohort.state === undefined) return undefined
+  const coordinator = cohort.reports.get(cohort.lead ?? '')
+  const found =
+    failureIn(cohort) ??
+    (cohort.seen === SEEN.full && coordinator ? { copy: coordinator.name, reason: STORE_FULL_REASON } : undefined)
+  const state = { ...cohort.state, failure: found && { copy: found.copy, reason: found.reason } }
   const { paths, target, good, failure } = state
-  const copies = [...lane.reports.values()].map((report) => copyStatus(report, state)).sort(byName)
-  const hasAll =
+  const copies = [...cohort.reports.values()].map((report) => participantStatus(report, state)).sort(byName)
+  const isAllUpdated =
     isConfirmed(state) &&
     copies.every(({ version, state }) => version === target.id && state !== 'trying' && state !== 'failing')
-  const isBehind = lane.seen < 0
-  const warning = failure !== undefined ? undefined : hasAll && isBehind ? BEHIND : warningOn(lane, state, others)
+  const isBehind = cohort.seen < 0
+  const warning =
+    failure !== undefined ? undefined : isAllUpdated && isBehind ? BEHIND_WARNING : warningFor(cohort, state, others)
   return {
-    group: groupOf(lane),
+    group: groupOf(cohort),
     paths,
-    phase: failure !== undefined ? 'stopped' : hasAll && !isBehind ? 'done' : 'rolling',
+    phase: failure !== undefined ? 'stopped' : isAllUpdated && !isBehind ? 'done' : 'rolling',
     target,
     good,
     failure,
@@ -69,18 +72,21 @@ export function statusOf(lane: Lane, others: readonly Lane[] = []): RolloutStatu
   }
 }
 
-/** Of the lanes that have a copy. In a group without any, of those that have stopped: the only copy may have died of the change. */
-export function statusesOf(lanes: readonly Lane[]): readonly RolloutStatus[] {
-  return lanes.flatMap((lane) => {
-    const others = othersOf(lane, lanes)
+/**
+ * The statuses of the cohorts that have participants. If a group has none, its stopped cohorts are shown, because the change may have
+ * killed the only participant.
+ */
+export function statusesOf(cohorts: readonly Cohort[]): readonly RolloutStatus[] {
+  return cohorts.flatMap((cohort) => {
+    const others = otherCohorts(cohort, cohorts)
     const isShown =
-      lane.reports.size > 0 || (failureIn(lane) !== undefined && others.every(({ reports }) => reports.size === 0))
-    return (isShown && statusOf(lane, others)) || []
+      cohort.reports.size > 0 || (failureIn(cohort) !== undefined && others.every(({ reports }) => reports.size === 0))
+    return (isShown && statusOf(cohort, others)) || []
   })
 }
 
 export function shortId(id: string): string {
-  return id.slice(0, SHOWN_ID_CHARS)
+  return id.slice(0, SHORT_ID_CHARS)
 }
 
 export function progressText({ updated, copies, target, warning }: RolloutStatus): string {
@@ -88,18 +94,21 @@ export function progressText({ updated, copies, target, warning }: RolloutStatus
   return warning === undefined ? text : `${text}; ${warning}`
 }
 
-function warningOn(lane: Lane, state: State, others: readonly Lane[]): string | undefined {
-  const own = [...lane.reports.values()]
+function warningFor(cohort: Cohort, state: RolloutState, others: readonly Cohort[]): string | undefined {
+  const own = [...cohort.reports.values()]
   if (own.every(({ runs = state.target.id }) => runs === state.target.id)) return undefined
-  if (own.every(isSick)) return NONE_HEALTHY
-  const { copies, lacksCapacity } = queueOf(lane, state, others)
-  if (hasGap(copies)) return GAP
-  if (lacksCapacity && [lane, ...others].every((one) => busyCount(one) === 0))
-    return `waiting for more healthy copies: ${copies.filter(isServing).length} serving, and --min-healthy keeps ${servingNeeded(copies)}`
-  return own.some(({ isUnchecked }) => isUnchecked) ? UNCHECKED : undefined
+  if (own.every(isUnhealthy)) return NONE_HEALTHY
+  const { participants, lacksCapacity } = queueOf(cohort, state, others)
+  if (causesDowntime(participants)) return DOWNTIME_WARNING
+  if (lacksCapacity && [cohort, ...others].every((one) => busyCount(one) === 0))
+    return `waiting for more healthy copies: ${participants.filter(isServing).length} serving, and --min-healthy keeps ${minServing(participants)}`
+  return own.some(({ isUnchecked }) => isUnchecked) ? UNCHECKED_WARNING : undefined
 }
 
-function copyStatus({ name, runs: version, trying, refused, problem, unhealthy }: Report, state: State): CopyStatus {
+function participantStatus(
+  { name, runs: version, trying, refused, problem, unhealthy }: ParticipantReport,
+  state: RolloutState,
+): ParticipantStatus {
   if (refused?.round === state.round) return { name, version, state: 'refused', reason: refused.reason }
   if (trying !== undefined) return { name, version, state: 'trying' }
   if (version === undefined) return { name, version, state: 'starting' }

@@ -27,7 +27,13 @@ export const ROLLOUT_BUGS: readonly Bug[] = [
     'passed !== state.rollCall',
     'passed === undefined',
   ),
-  bug(2, 'the oldest confirmed value wins', 'src/rollout/verdicts.ts', 'a.index - b.index', 'b.index - a.index'),
+  bug(
+    2,
+    'the oldest confirmed value wins',
+    'src/rollout/confirmed-values.ts',
+    'a.index - b.index',
+    'b.index - a.index',
+  ),
   bug(
     3,
     'a clean stop keeps its turn',

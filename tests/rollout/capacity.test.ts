@@ -1,6 +1,6 @@
 /** A rollout leaves enough copies in traffic. */
 import { expect, test } from 'vitest'
-import { leadStep } from '../../src/rollout/decide.ts'
+import { coordinatorStep } from '../../src/rollout/decide.ts'
 import { statusOf } from '../../src/rollout/status.ts'
 
 /** A letter for each copy: `n` runs the new version, `o` the old one, and a capital serves. `E` is an old copy of `muster env`. */
@@ -27,7 +27,7 @@ test.each([
   ['E', 0.5, '0', /^$/],
 ])('of %s with --min-healthy %d and --share 100%%, "%s" get a turn', (copies, minHealthy, turns, warning) => {
   const lane = laneOf(copies, minHealthy)
-  const offers = leadStep(lane, 1)?.changes.slice(1) ?? []
+  const offers = coordinatorStep(lane, 1)?.changes.slice(1) ?? []
   expect(offers.map(({ key }) => key.at(-1)).join('')).toBe(turns)
   expect(statusOf(lane).warning ?? '').toMatch(warning)
 })

@@ -4,8 +4,8 @@
  */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { begin, copyStep, isNews, leadStep } from '../../src/rollout/decide.ts'
-import { keysOf, laneOf } from '../../src/rollout/records.ts'
+import { beginRound, coordinatorStep, isNewerThanTarget, participantStep } from '../../src/rollout/decide.ts'
+import { keysOf, parseCohort } from '../../src/rollout/records.ts'
 import { statusOf } from '../../src/rollout/status.ts'
 import { cases } from '../support/search.ts'
 
@@ -28,7 +28,7 @@ class World {
   #lane
 
   get lane() {
-    this.#lane ??= laneOf(LANE, this.keys.values())
+    this.#lane ??= parseCohort(LANE, this.keys.values())
     return this.#lane
   }
 
@@ -98,9 +98,9 @@ class World {
   }
 
   lead({ lane, newest }, isLate) {
-    const decision = isNews(lane, newest)
-      ? begin(lane, { paths: [], live: [], good: lane.state?.good ?? newest, target: newest })
-      : leadStep(lane, SHARE)
+    const decision = isNewerThanTarget(lane, newest)
+      ? beginRound(lane, { paths: [], live: [], good: lane.state?.good ?? newest, target: newest })
+      : coordinatorStep(lane, SHARE)
     if (decision !== undefined && isLate) this.late.push(decision)
     else if (decision !== undefined) this.commit(decision)
   }
@@ -108,7 +108,7 @@ class World {
   act(copy, isAnswerLost) {
     const reporting = (report) => ({ action: 'set', key: KEYS.report(copy.id), value: JSON.stringify(report) })
     copy.report.runs ??= copy.lane.state?.good.id
-    const step = copyStep(copy.lane, copy.id, copy.report)
+    const step = participantStep(copy.lane, copy.id, copy.report)
     if (step?.kind === 'abort') copy.version = undefined
     if (step?.kind !== 'write') return void this.commit({ changes: [reporting(copy.report)] })
     const wasStopped = this.lane.state.failure !== undefined

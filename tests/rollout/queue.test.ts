@@ -1,6 +1,6 @@
 /** When a refused version gets another chance. */
 import { expect, test } from 'vitest'
-import { leadStep } from '../../src/rollout/decide.ts'
+import { coordinatorStep } from '../../src/rollout/decide.ts'
 
 const CONDITIONS = {
   H: {},
@@ -13,7 +13,7 @@ const FAILURE = { copy: '0', reason: 'it exited' }
 function stepOf(copies, more) {
   const reports = new Map([...copies].map((one, at) => [`${at}`, { name: `${at}`, runs: 'old', ...CONDITIONS[one] }]))
   const state = { round: 1, good: { id: 'old' }, target: { id: 'new', index: 1 }, ...more }
-  return leadStep({ directory: '/_rollouts/web/1', state, stateIndex: 1, reports, turns: new Map() }, 1)
+  return coordinatorStep({ directory: '/_rollouts/web/1', state, stateIndex: 1, reports, slots: new Map() }, 1)
 }
 
 test.each([

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { SILENT } from '../../src/agents/log.ts'
 import { DocumentSource } from '../../src/agents/render/document-source.ts'
 import { readOnce } from '../../src/agents/render/feed.ts'
-import { savingOf, settingsIn, settingsOf } from '../../src/rollout/settings.ts'
-import { lastGood, refusalsOf } from '../../src/rollout/verdicts.ts'
+import { lastGoodSettings, refusalsOf } from '../../src/rollout/confirmed-values.ts'
+import { loadSettings, settingsOf, settingsToWrites } from '../../src/rollout/settings.ts'
 import { startChanges } from '../support/changes-rig.ts'
 import { put } from '../support/documents.ts'
 
@@ -20,7 +20,9 @@ test.for([
   await put(client, 'db: {hosts: [a, b], port: 1}\nlog: info')
   const [good, expected] = [await read(theirs), await read(ours)]
   await put(client, 'db: {hosts: [c], port: "1", _new: x}')
-  expect(lastGood(await read(ours), scopeOf(ours), [{ ...scopeOf(theirs), good, index: 1 }]).text).toBe(expected.text)
+  expect(lastGoodSettings(await read(ours), scopeOf(ours), [{ ...scopeOf(theirs), good, index: 1 }]).text).toBe(
+    expected.text,
+  )
 })
 
 test('a key that a refused version has removed is part of the refused change', () => {
@@ -37,7 +39,8 @@ test('a version is split between characters, and is read beside the parts of an 
   const settings = settingsOf(new Map([['/app', [['/app/text', '😀é\n'.repeat(50)]]]]))
   const stored = new Map()
   for (const count of [64, 16, 4, 1]) {
-    for (const { key, value } of savingOf('/_rollouts/web/1', settings, count)) stored.set(key, value.toWellFormed())
-    expect(settingsIn(stored, '/_rollouts/web/1', settings.id)?.text).toBe(settings.text)
+    for (const { key, value } of settingsToWrites('/_rollouts/web/1', settings, count))
+      stored.set(key, value.toWellFormed())
+    expect(loadSettings(stored, '/_rollouts/web/1', settings.id)?.text).toBe(settings.text)
   }
 })

@@ -18,7 +18,7 @@ import type { Committed, TxnCondition } from '../../../src/client/keys/changes.t
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { shapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { ROLLOUTS } from '../../../src/rollout/records.ts'
+import { ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
 import { progressText, type RolloutStatus } from '../../../src/rollout/status.ts'
 import { EXIT, failureText, say } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
@@ -153,7 +153,9 @@ async function isOverwritten(client: Keys, index: number): Promise<boolean> {
 function withRights(error: unknown, { group }: WaitFlags, result: string): unknown {
   if (!(error instanceof ApiError && error.status === 401)) return error
   const paths =
-    group === undefined ? `${ROLLOUTS}/*, or ${ROLLOUTS}/NAME/* with --group NAME` : `${ROLLOUTS}/${group}/*`
+    group === undefined
+      ? `${ROLLOUTS_DIR}/*, or ${ROLLOUTS_DIR}/NAME/* with --group NAME`
+      : `${ROLLOUTS_DIR}/${group}/*`
   return new Error(`cannot follow the rollout: the user has to read ${paths}. ${result}`)
 }
 

@@ -7,8 +7,8 @@ import { TxnError } from '../../../src/client/keys/changes.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { pause } from '../../../src/platform/backoff.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { begin, type Decision, failureIn, retried, together } from '../../../src/rollout/decide.ts'
-import type { Lane, State, Version } from '../../../src/rollout/records.ts'
+import { beginRound, combineTxns, failureIn, type RolloutTxn, retryRound } from '../../../src/rollout/decide.ts'
+import type { Cohort, RolloutState, Version } from '../../../src/rollout/records.ts'
 import { progressText, type RolloutStatus, shortId, statusesOf, statusOf } from '../../../src/rollout/status.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { columns } from '../cli/output.ts'
@@ -76,7 +76,7 @@ export function addRollout(program: Command): void {
 }
 
 async function show(client: ClusterClient, group: string | undefined, isJson: boolean): Promise<number> {
-  const lanes: Lane[] = []
+  const lanes: Cohort[] = []
   for (const lane of await readLanes(client, group))
     lanes.push(lane.reports.size === 0 ? lane : await checkLane(client, lane))
   const statuses = statusesOf(lanes)
@@ -113,7 +113,7 @@ function versionText({ id, change }: Version): string {
 }
 
 async function tryAgain(client: Keys, group: string): Promise<number> {
-  const states = await decide(client, async () => (await readLanes(client, group)).filter(failureIn), retried)
+  const states = await decide(client, async () => (await readLanes(client, group)).filter(failureIn), retryRound)
   print(states.map(({ target }) => `${group} tries version ${shortId(target.id)} again.`))
   if (states.length === 0) say(`no rollout of ${group} has stopped`)
   return states.length === 0 ? EXIT.failed : EXIT.done
@@ -123,7 +123,7 @@ async function acceptNewest(client: ClusterClient, group: string): Promise<numbe
   const states = await decide(
     client,
     () => acceptable(client, group),
-    (lane, state) => begin(lane, { ...state, good: state.target }, { isAccepted: true }),
+    (lane, state) => beginRound(lane, { ...state, good: state.target }, { isAccepted: true }),
   )
   print(states.map(({ target }) => `${group} takes version ${shortId(target.id)} without a trial.`))
   if (states.length === 0) say(`no version waits for a copy of ${group}; see muster rollout status`)
@@ -131,17 +131,17 @@ async function acceptNewest(client: ClusterClient, group: string): Promise<numbe
 }
 
 /** A target that the keys have left behind may be the very change that the operator has just corrected. */
-async function acceptable(client: ClusterClient, group: string): Promise<readonly Lane[]> {
+async function acceptable(client: ClusterClient, group: string): Promise<readonly Cohort[]> {
   for (let attempt = 1; attempt <= ATTEMPTS.max; attempt += 1) {
     const lanes = await Promise.all((await readLanes(client, group)).map((lane) => checkLane(client, lane)))
     if (lanes.every(({ seen, reports }) => seen >= 0 || reports.size === 0))
       return lanes.filter((lane) => lane.seen >= 0 && statusOf(lane)?.phase !== 'done')
     // The newest keys may be waiting for a round that is under way. They do not wait for one that has just begun anew.
-    const busy = lanes.filter((lane) => lane.seen < 0 && lane.turns.size > 0).map(({ directory }) => directory)
+    const busy = lanes.filter((lane) => lane.seen < 0 && lane.slots.size > 0).map(({ directory }) => directory)
     const read = async () =>
       (await readLanes(client, group)).filter((lane) => busy.includes(lane.directory) && failureIn(lane) === undefined)
     if (attempt % ATTEMPTS.patient === 0)
-      await decide(client, read, (lane, state) => begin(lane, state, { earlier: state.earlier }))
+      await decide(client, read, (lane, state) => beginRound(lane, state, { earlier: state.earlier }))
     await pause(ATTEMPTS.pauseMs)
   }
   throw new Error(
@@ -152,13 +152,13 @@ async function acceptable(client: ClusterClient, group: string): Promise<readonl
 /** For all lanes in one transaction, or one would stop the other again. @returns their states before. */
 async function decide(
   client: Keys,
-  read: () => Promise<readonly Lane[]>,
-  decisionOf: (lane: Lane, state: State) => Decision,
-): Promise<readonly State[]> {
+  read: () => Promise<readonly Cohort[]>,
+  decisionOf: (lane: Cohort, state: RolloutState) => RolloutTxn,
+): Promise<readonly RolloutState[]> {
   for (let attempt = 1; ; attempt += 1) {
     const found = (await read()).flatMap((lane) => (lane.state === undefined ? [] : { lane, state: lane.state }))
     try {
-      if (found.length > 0) await client.txn(together(found.map(({ lane, state }) => decisionOf(lane, state))))
+      if (found.length > 0) await client.txn(combineTxns(found.map(({ lane, state }) => decisionOf(lane, state))))
       return found.map(({ state }) => state)
     } catch (error) {
       if (!(error instanceof TxnError) || attempt === ATTEMPTS.max) throw error

@@ -5,7 +5,7 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type Check, settleCheck } from '../../../src/agents/register/checks/check.ts'
 import { Group, type GroupOptions } from '../../../src/agents/rollout/group.ts'
-import { COPY_TTL_SECONDS } from '../../../src/rollout/records.ts'
+import { REPORT_TTL_SECONDS } from '../../../src/rollout/records.ts'
 import { groupName } from '../config/group-name.ts'
 import { addHealthOptions, type CheckFlags, checkOf } from '../services/check-flags.ts'
 import { collectPaths, durationOf } from './program-flags.ts'
@@ -71,7 +71,7 @@ export function joinGroup(group: string, flags: GroupFlags, parts: GroupParts): 
     share,
     live,
     settleMs,
-    ttlSeconds: COPY_TTL_SECONDS,
+    ttlSeconds: REPORT_TTL_SECONDS,
   })
 }
 

@@ -7,7 +7,7 @@
 import * as v from 'valibot'
 import type { AccessJson } from '../../../src/api.ts'
 import { parseWith } from '../../../src/platform/schema.ts'
-import { patternsFor } from '../../../src/rollout/records.ts'
+import { permissionPatterns } from '../../../src/rollout/records.ts'
 import { converted, fields, named, readTextYaml } from '../cli/yaml-schema.ts'
 import { serviceUser } from '../config/group-name.ts'
 
@@ -22,8 +22,8 @@ export function serviceAccess(name: string, moreRoles: readonly string[] = []): 
     )
   const user = serviceUser(name)
   const role = `service:${user}`
-  const read = [...patternsOf('/services'), ...patternsOf(`/config/${name}`), ...patternsFor(user)]
-  const write = [...patternsOf(`/services/${name}`), ...patternsFor(user)]
+  const read = [...patternsOf('/services'), ...patternsOf(`/config/${name}`), ...permissionPatterns(user)]
+  const write = [...patternsOf(`/services/${name}`), ...permissionPatterns(user)]
   return { users: [{ user, roles: [role, ...moreRoles] }], roles: [{ role, read, write }] }
 }
 

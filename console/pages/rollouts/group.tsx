@@ -1,7 +1,7 @@
 /** One group: its versions, why it has stopped, and its copies. Those that need a look come first. */
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { Version } from '../../../src/rollout/records.ts'
-import { type CopyStatus, progressText, type RolloutStatus, shortId } from '../../../src/rollout/status.ts'
+import { type ParticipantStatus, progressText, type RolloutStatus, shortId } from '../../../src/rollout/status.ts'
 import { moment, UNKNOWN, whole } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
@@ -9,7 +9,7 @@ import { hrefOf } from '../../state.ts'
 const COPIES_SHOWN_MAX = 200
 const PHASE_TONES = { done: 'good', rolling: 'look', stopped: 'bad' } as const
 /** In the order of the table. */
-const TONES: Readonly<Record<CopyStatus['state'], string>> = {
+const TONES: Readonly<Record<ParticipantStatus['state'], string>> = {
   refused: 'bad',
   failing: 'bad',
   unhealthy: 'bad',

@@ -2,7 +2,7 @@
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { lanesIn, ROLLOUTS } from '../../../src/rollout/records.ts'
+import { cohortsInListing, ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
 import { type RolloutStatus, statusesOf } from '../../../src/rollout/status.ts'
 import { ApiError } from '../../api/http.ts'
 import { getKey } from '../../api/keys.ts'
@@ -18,13 +18,13 @@ export function RolloutsPage() {
   const statuses = useSignal<readonly RolloutStatus[] | undefined>(undefined)
   const problem = useSignal('')
   const of = cluster.value
-  const directory = [ROLLOUTS, ...rest.value.slice(0, 1).filter(Boolean), ''].join('/')
+  const directory = [ROLLOUTS_DIR, ...rest.value.slice(0, 1).filter(Boolean), ''].join('/')
   useEffect(() => {
     const end = new AbortController()
     void whileLookedAt(end.signal, async () => {
       try {
         const { node } = await getKey(of, directory, { recursive: 'true', sorted: 'true' }, end.signal)
-        statuses.value = statusesOf(lanesIn(node))
+        statuses.value = statusesOf(cohortsInListing(node))
         problem.value = ''
       } catch (error) {
         if (end.signal.aborted) return

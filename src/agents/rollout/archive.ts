@@ -1,10 +1,10 @@
 /** Reads the lanes of a group, and the versions that they name. */
 import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
+import { type CohortResult, changesBetween, type KeyChanges } from '../../rollout/confirmed-values.ts'
 import { refusalIn, versionsOf } from '../../rollout/decide.ts'
-import { keysOf, type Lane, lanesIn, ROLLOUTS, type Version } from '../../rollout/records.ts'
-import { type Settings, settingsIn } from '../../rollout/settings.ts'
-import { type Changes, changesBetween, type Verdicts } from '../../rollout/verdicts.ts'
+import { type Cohort, cohortsInListing, keysOf, ROLLOUTS_DIR, type Version } from '../../rollout/records.ts'
+import { loadSettings, type VersionSettings } from '../../rollout/settings.ts'
 
 /** Remembers at most three versions of each lane. Its methods throw ClientError. */
 export class Archive {
@@ -12,7 +12,7 @@ export class Archive {
   readonly #signal: AbortSignal
   readonly #lanes = new Map<
     string,
-    { readonly round: number; readonly versions: ReadonlyMap<string, Settings | undefined> }
+    { readonly round: number; readonly versions: ReadonlyMap<string, VersionSettings | undefined> }
   >()
 
   constructor(client: Keys, signal: AbortSignal) {
@@ -21,27 +21,27 @@ export class Archive {
   }
 
   /** Undefined: the version was too large to be stored, or the lane has moved on and no longer names it. */
-  async settings(lane: Lane, id: string): Promise<Settings | undefined> {
+  async settings(lane: Cohort, id: string): Promise<VersionSettings | undefined> {
     const { directory, state: { round = 0 } = {} } = lane
     if (this.#lanes.get(directory)?.round !== round) {
       const stored = await readValues(this.#client, directory, this.#signal)
-      const versions = new Map(versionsOf(lane).map((one) => [one, settingsIn(stored, directory, one)]))
+      const versions = new Map(versionsOf(lane).map((one) => [one, loadSettings(stored, directory, one)]))
       this.#lanes.set(directory, { round, versions })
     }
     return this.#lanes.get(directory)?.versions.get(id)
   }
 
   /** Against the last good version. */
-  async changes(lane: Lane, { id }: Version): Promise<Changes> {
+  async changes(lane: Cohort, { id }: Version): Promise<KeyChanges> {
     if (lane.state === undefined || lane.state.good.id === id) return []
     const [before, after] = [await this.settings(lane, lane.state.good.id), await this.settings(lane, id)]
     return before && after ? changesBetween(before, after) : []
   }
 
-  async verdicts(lanes: readonly Lane[]): Promise<readonly Verdicts[]> {
+  async verdicts(lanes: readonly Cohort[]): Promise<readonly CohortResult[]> {
     for (const known of this.#lanes.keys())
       if (!lanes.some(({ directory }) => directory === known)) this.#lanes.delete(known)
-    const all: Verdicts[] = []
+    const all: CohortResult[] = []
     for (const lane of lanes) {
       const { directory, state, stateIndex } = lane
       const good = state && (await this.settings(lane, state.good.id))
@@ -78,8 +78,10 @@ export async function readLanes(
   client: Keys,
   group: string | undefined,
   signal?: AbortSignal,
-): Promise<readonly Lane[]> {
-  return lanesIn(await list(client, group === undefined ? `${ROLLOUTS}/` : `${ROLLOUTS}/${group}/`, signal))
+): Promise<readonly Cohort[]> {
+  return cohortsInListing(
+    await list(client, group === undefined ? `${ROLLOUTS_DIR}/` : `${ROLLOUTS_DIR}/${group}/`, signal),
+  )
 }
 
 async function list(client: Keys, directory: string, signal: AbortSignal | undefined): Promise<NodeJson> {

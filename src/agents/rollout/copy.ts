@@ -9,10 +9,10 @@ import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../../client/errors.ts'
 import { publicReason } from '../../platform/public-reason.ts'
-import { GAP } from '../../rollout/capacity.ts'
-import { type CopyStep, copyStep, type Decision } from '../../rollout/decide.ts'
-import { keysOf, type Lane, type Report, ROLLOUTS, type State } from '../../rollout/records.ts'
-import { hashOf, type Settings } from '../../rollout/settings.ts'
+import { DOWNTIME_WARNING } from '../../rollout/capacity.ts'
+import { type ParticipantStep, participantStep, type RolloutTxn } from '../../rollout/decide.ts'
+import { type Cohort, keysOf, type ParticipantReport, ROLLOUTS_DIR, type RolloutState } from '../../rollout/records.ts'
+import { hashOf, type VersionSettings } from '../../rollout/settings.ts'
 import { shortId } from '../../rollout/status.ts'
 import { Archive } from './archive.ts'
 import { type FirstVersion, firstVersion } from './first-version.ts'
@@ -53,11 +53,11 @@ export class Copy {
   constructor(options: CopyOptions) {
     const { group, paths, live } = options
     this.#options = options
-    this.#directory = `${ROLLOUTS}/${group}/${shortId(hashOf(JSON.stringify([paths, live])))}`
+    this.#directory = `${ROLLOUTS_DIR}/${group}/${shortId(hashOf(JSON.stringify([paths, live])))}`
     this.#keys = keysOf(this.#directory)
     this.#loop = new LaneLoop(options, this.#directory)
     this.trials = new Trials(options, this.#over.signal, () => this.#loop.poke())
-    const followed = [this.#keys.state, this.#keys.lead, this.#keys.turn(this.#id)]
+    const followed = [this.#keys.state, this.#keys.lead, this.#keys.slot(this.#id)]
     this.#running = this.#loop.run(followed, (lane) => this.#look(lane), this.#over.signal)
   }
 
@@ -78,7 +78,7 @@ export class Copy {
     await this.#running
     await this.#lead?.close()
     // The lead may not have heard of a refusal yet. A turn that is left behind tells it.
-    if (this.#hasTurn && this.trials.report.refused === undefined) await remove(this.#keys.turn(this.#id))
+    if (this.#hasTurn && this.trials.report.refused === undefined) await remove(this.#keys.slot(this.#id))
     await Promise.allSettled([
       remove(this.#keys.report(this.#id)),
       client.cad(this.#keys.lead, { prevValue: this.#id, signal }),
@@ -86,11 +86,11 @@ export class Copy {
     clearTimeout(timer)
   }
 
-  async #look(lane: Lane): Promise<void> {
+  async #look(lane: Cohort): Promise<void> {
     const { trials } = this
     trials.observe(lane.state)
-    this.#hasTurn = lane.turns.has(this.#id) || trials.isOnTrial
-    const step = copyStep(lane, this.#id, trials.report, trials.isOnTrial)
+    this.#hasTurn = lane.slots.has(this.#id) || trials.isOnTrial
+    const step = participantStep(lane, this.#id, trials.report, trials.isOnTrial)
     trials.tend()
     try {
       if (trials.good === undefined) await this.#start(lane)
@@ -101,7 +101,7 @@ export class Copy {
     }
   }
 
-  async #start(lane: Lane): Promise<void> {
+  async #start(lane: Cohort): Promise<void> {
     this.#firstLookMs ??= performance.now()
     const isEarly = lane.state === undefined && performance.now() < this.#firstLookMs + FOUNDING_MS_MAX
     if (isEarly && this.#first !== undefined) return
@@ -109,27 +109,27 @@ export class Copy {
     if (this.#first !== undefined && !isEarly && !this.#over.signal.aborted) this.trials.start(this.#first)
   }
 
-  async #take(step: CopyStep, lane: Lane): Promise<void> {
+  async #take(step: ParticipantStep, lane: Cohort): Promise<void> {
     const { trials } = this
     if (step.kind === 'abort') return trials.abort()
     const { decision, report, version } = step
     if (version === undefined) return this.#write(report, decision)
-    const state = lane.state as State
+    const state = lane.state as RolloutState
     const settings = await this.#settings(lane, version)
     if (settings === undefined)
       return trials.refuse(state.round, version, { reason: publicReason`its keys are no longer in the store` })
     await this.#write(report, decision)
-    if (step.hasGap === true) this.#options.log.warn({}, GAP)
+    if (step.hasGap === true) this.#options.log.warn({}, DOWNTIME_WARNING)
     trials.takeTurn(state, settings)
   }
 
-  async #settings(lane: Lane, id: string): Promise<Settings | undefined> {
+  async #settings(lane: Cohort, id: string): Promise<VersionSettings | undefined> {
     const { client, program } = this.#options
     const known = [program.newest()?.settings, this.trials.good].find((settings) => settings?.id === id)
     return known ?? new Archive(client, this.#over.signal).settings(lane, id)
   }
 
-  async #write(report: Report, { conditions, changes }: Decision): Promise<void> {
+  async #write(report: ParticipantReport, { conditions, changes }: RolloutTxn): Promise<void> {
     const { client, ttlSeconds: ttl } = this.#options
     const own = { action: 'set', key: this.#keys.report(this.#id), value: JSON.stringify(report), ttl } as const
     this.#over.signal.throwIfAborted()
@@ -154,7 +154,7 @@ export class Copy {
     if (JSON.stringify(report) !== this.#written) await this.#write(report, { conditions: [], changes: [] })
   }
 
-  async #leadIfFree({ lead }: Lane): Promise<void> {
+  async #leadIfFree({ lead }: Cohort): Promise<void> {
     const { client, program, ttlSeconds: ttl } = this.#options
     if (lead === this.#id) {
       this.#lead ??= new Lead(this.#options, this.#directory, () => this.trials.good ?? this.#first?.good)

@@ -5,10 +5,10 @@ import { ApiError } from '../../client/errors.ts'
 import type { TxnCondition } from '../../client/keys/changes.ts'
 import { newestChange } from '../../client/keys/newest-change.ts'
 import { indexOf } from '../../client/watch/watch.ts'
+import { type CohortScope, containsChanges, type KeyChanges } from '../../rollout/confirmed-values.ts'
 import { hasSeen } from '../../rollout/outcome.ts'
-import { type Lane, SEEN } from '../../rollout/records.ts'
+import { type Cohort, SEEN } from '../../rollout/records.ts'
 import { settingsOf } from '../../rollout/settings.ts'
-import { type Changes, contains, type Scope } from '../../rollout/verdicts.ts'
 import { SILENT } from '../log.ts'
 import { DocumentSource } from '../render/document-source.ts'
 import { readOnce, type Snapshot } from '../render/feed.ts'
@@ -16,7 +16,7 @@ import { stagedPairs } from './staged-keys.ts'
 
 type Reading = readonly (readonly [path: string, now: Snapshot])[]
 
-export interface CheckedLane extends Lane {
+export interface CheckedLane extends Cohort {
   /** They hold while its keys stay as they are now. */
   readonly guards: readonly TxnCondition[]
 }
@@ -24,7 +24,7 @@ export interface CheckedLane extends Lane {
 /** Corrects its `seen`. A user who may not read the keys has to believe the lead. @throws ClientError */
 export async function checkLane(
   client: ClusterClient,
-  lane: Lane,
+  lane: Cohort,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<CheckedLane> {
   if (lane.state === undefined) return { ...lane, guards: [] }
@@ -48,12 +48,12 @@ export async function checkLane(
 /** Whether the store has all of this change now. @throws ClientError */
 export async function isStored(
   client: ClusterClient,
-  scope: Scope,
-  changes: Changes,
+  scope: CohortScope,
+  changes: KeyChanges,
   signal: AbortSignal,
 ): Promise<boolean> {
   const read = await readPaths(client, scope.paths, signal)
-  return contains(settingsOf(new Map(read.map(([path, { values }]) => [path, [...values]]))), scope, changes)
+  return containsChanges(settingsOf(new Map(read.map(([path, { values }]) => [path, [...values]]))), scope, changes)
 }
 
 async function readPaths(client: ClusterClient, paths: readonly string[], signal: AbortSignal): Promise<Reading> {

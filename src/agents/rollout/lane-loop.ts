@@ -11,7 +11,7 @@ import { NoStreams } from '../../client/watch/stream.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import { Sleeper } from '../../platform/sleeper.ts'
-import { type Lane, laneOf, lanesOf, rightsFor } from '../../rollout/records.ts'
+import { type Cohort, describePermissions, parseCohort, parseCohorts } from '../../rollout/records.ts'
 import type { CopyOptions } from './ports.ts'
 
 /** Between two looks. A lead reads all reports and keys at each, so it must not look for each of their changes. */
@@ -23,7 +23,7 @@ export class LaneLoop {
   readonly #directory: string
   readonly #alarm = new Sleeper()
   readonly #views = new Map<string, View>()
-  #lanes: readonly Lane[] | undefined
+  #lanes: readonly Cohort[] | undefined
   #problem = ''
 
   constructor(options: CopyOptions, directory: string) {
@@ -38,7 +38,7 @@ export class LaneLoop {
   /** Until the signal aborts. Never rejects. @param look Gets its own lane and the others. */
   async run(
     paths: readonly string[],
-    look: (lane: Lane, others: readonly Lane[]) => Promise<void>,
+    look: (lane: Cohort, others: readonly Cohort[]) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
     signal.addEventListener('abort', () => this.poke(), { once: true })
@@ -62,12 +62,12 @@ export class LaneLoop {
   }
 
   /** Its own lane first. Empty before the first answer. */
-  #read(): readonly Lane[] {
+  #read(): readonly Cohort[] {
     if (this.#views.size === 0) return []
-    this.#lanes ??= lanesOf(
+    this.#lanes ??= parseCohorts(
       [...this.#views.values()].flatMap(({ nodes }) => [...nodes.values()].filter(({ dir }) => !dir)),
     )
-    const own = this.#lanes.find(({ directory }) => directory === this.#directory) ?? laneOf(this.#directory, [])
+    const own = this.#lanes.find(({ directory }) => directory === this.#directory) ?? parseCohort(this.#directory, [])
     return [own, ...this.#lanes.filter((lane) => lane !== own)]
   }
 
@@ -95,7 +95,7 @@ export class LaneLoop {
     let problem = messageOf(error)
     if (error instanceof NoStreams) problem = '--group needs the /muster/v1 API, which these endpoints do not serve'
     if (error instanceof ApiError && error.status === 401)
-      problem = `the user has to read and write ${rightsFor(group)}`
+      problem = `the user has to read and write ${describePermissions(group)}`
     if (problem !== this.#problem) log.error({ group }, `cannot take part in the group: ${problem}`)
     this.#problem = problem
   }

@@ -4,13 +4,13 @@ import type { ClusterClient } from '../../client/cluster-client.ts'
 import type { Vitals } from '../../lifecycle/types.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Diagnosis, PublicReason } from '../../platform/public-reason.ts'
-import type { Report } from '../../rollout/records.ts'
-import type { Settings } from '../../rollout/settings.ts'
+import type { ParticipantReport } from '../../rollout/records.ts'
+import type { VersionSettings } from '../../rollout/settings.ts'
 import type { FeedSource } from '../render/feed.ts'
 
 /** The configuration as the store has it now. */
 export interface Newest {
-  readonly settings: Settings
+  readonly settings: VersionSettings
   readonly index: number
 }
 
@@ -20,7 +20,7 @@ export interface Program {
   /** The same, without the changes that may not be the last of their burst. */
   settled(): Newest | undefined
   /** Writes, checks and reloads, or restarts. Starts a command that has ended. Never rejects: see `problem`. */
-  use(settings: Settings, isOnTrial?: boolean): Promise<void>
+  use(settings: VersionSettings, isOnTrial?: boolean): Promise<void>
   /** Why the settings in use have not reached the program. */
   problem(): Diagnosis | undefined
   /** Resolves when it has been up and healthy for so long, or the signal aborts. @returns why it has not. */
@@ -41,7 +41,7 @@ export interface CopyOptions {
   /** Follows the keys of the group. Default: the client. */
   readonly streams?: Pick<FeedSource, 'followTogether'>
   /** For its report. */
-  readonly traffic?: () => Report['traffic']
+  readonly traffic?: () => ParticipantReport['traffic']
   readonly group: string
   readonly name: string
   /** Both sorted. See `State`. */

@@ -11,9 +11,16 @@ import { newestChange } from '../../client/keys/newest-change.ts'
 import { indexOf } from '../../client/watch/watch.ts'
 import { isWithin } from '../../document/node.ts'
 import { pause } from '../../platform/backoff.ts'
-import { failureIn, isUnderWay } from '../../rollout/decide.ts'
-import { hasSeen, outcomeIn, type Span } from '../../rollout/outcome.ts'
-import { type Failure, groupOf, type Lane, othersOf, SEEN, type State } from '../../rollout/records.ts'
+import { failureIn, isInProgress } from '../../rollout/decide.ts'
+import { hasSeen, type IndexRange, outcomeIn } from '../../rollout/outcome.ts'
+import {
+  type Cohort,
+  groupOf,
+  otherCohorts,
+  type RolloutFailure,
+  type RolloutState,
+  SEEN,
+} from '../../rollout/records.ts'
 import { type RolloutStatus, statusOf } from '../../rollout/status.ts'
 import { readLanes } from './archive.ts'
 import { checkLane } from './freshness.ts'
@@ -34,7 +41,7 @@ export interface Change {
 
 export interface Applied extends Change {
   /** Undefined: it is not known. */
-  readonly span?: Span | undefined
+  readonly span?: IndexRange | undefined
   /** Whether somebody has overwritten one of the keys since. */
   readonly isReplaced?: () => Promise<boolean>
 }
@@ -43,7 +50,7 @@ export type Outcome =
   /** `unheard`: no copy follows the prefix. `untouched`: some do, but not the keys that have changed. */
   | { readonly kind: 'done' | 'unheard' | 'untouched' | 'timeout' }
   | { readonly kind: 'replaced' | 'deserted'; readonly group: string }
-  | { readonly kind: 'failed' | 'blocked'; readonly group: string; readonly failure: Failure }
+  | { readonly kind: 'failed' | 'blocked'; readonly group: string; readonly failure: RolloutFailure }
 
 export interface ProgressOptions {
   /** Undefined: all. */
@@ -67,7 +74,7 @@ export async function awaitQuiet(
   for (let wasBusy = false; ; await pause(LOOK_MS.beforeWriting, signal)) {
     const all = await withRetry(() => readLanes(client, group, signal), signal)
     const concerned = all.filter((lane) => lane.reports.size > 0 && concerns(change, lane))
-    const busy = concerned.filter((lane) => isUnderWay(lane, othersOf(lane, all)))
+    const busy = concerned.filter((lane) => isInProgress(lane, otherCohorts(lane, all)))
     for (const lane of busy) onStatus(lane.directory, statusOf(lane) as RolloutStatus)
     // The pipeline whose change has just failed gets a moment to take it back.
     const hasJustFailed = wasBusy && concerned.some(failureIn)
@@ -148,7 +155,7 @@ class GroupProgress {
     if (this.#wasDone && outcome?.kind !== 'failed') return { kind: 'done' }
     for (const lane of lanes.filter(({ reports }) => reports.size > 0)) {
       if (hasSeen(lane, span?.first ?? (await this.#lastChange(lane))))
-        onStatus(lane.directory, statusOf(lane, othersOf(lane, all)) as RolloutStatus)
+        onStatus(lane.directory, statusOf(lane, otherCohorts(lane, all)) as RolloutStatus)
       else if (span === undefined && lane.seen !== SEEN.full) return undefined
     }
     this.#wasHeard ||= outcome?.kind !== 'deserted'
@@ -164,7 +171,7 @@ class GroupProgress {
     return outcome?.kind === 'done' ? outcome : outcome && { ...outcome, group }
   }
 
-  async #lastChange({ directory, state }: Lane): Promise<number> {
+  async #lastChange({ directory, state }: Cohort): Promise<number> {
     if (state !== undefined && !this.#lastChanges.has(directory)) {
       let index = 0
       for (const path of sharedPaths(state, this.#applied)) {
@@ -178,19 +185,19 @@ class GroupProgress {
   }
 }
 
-function concerns(change: Change, { state }: Lane): boolean {
+function concerns(change: Change, { state }: Cohort): boolean {
   return (
     state !== undefined &&
     (change.keys?.some((key) => hears(state, key, change)) ?? sharedPaths(state, change).length > 0)
   )
 }
 
-function sharedPaths({ paths }: State, { prefix }: Change): readonly string[] {
+function sharedPaths({ paths }: RolloutState, { prefix }: Change): readonly string[] {
   return paths.some((path) => isWithin(path, prefix)) ? [prefix] : paths.filter((path) => isWithin(prefix, path))
 }
 
 /** A path hears of hidden keys only if a shape at it or above it names them. */
-function hears({ paths, live }: State, key: string, { prefix }: Change): boolean {
+function hears({ paths, live }: RolloutState, key: string, { prefix }: Change): boolean {
   const isHeard = (path: string): boolean =>
     isWithin(path, key) && (isWithin(prefix, path) || !key.includes('/_', path.length - 1))
   return paths.some(isHeard) && !live.some((path) => isWithin(path, key))

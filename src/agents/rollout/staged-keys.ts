@@ -4,7 +4,7 @@
  * Owns: which key is which.
  */
 import { isWithin } from '../../document/node.ts'
-import { type Pairs, type Settings, settingsOf } from '../../rollout/settings.ts'
+import { type KeyValuePairs, settingsOf, type VersionSettings } from '../../rollout/settings.ts'
 import type { AgentLog } from '../log.ts'
 import type { Snapshot } from '../render/feed.ts'
 import type { Keys } from '../render/keys.ts'
@@ -19,7 +19,7 @@ export class StagedKeys implements Keys {
   /** The followed paths that may hold configuration, and the parts of them that do not. */
   readonly paths: readonly string[]
   readonly live: readonly string[]
-  settings: Settings | undefined
+  settings: VersionSettings | undefined
   /** The program is being brought to these settings. */
   isSwitching = false
   readonly #keys: Keys
@@ -61,7 +61,7 @@ export class StagedKeys implements Keys {
 
   /** Undefined while any path cannot be read. */
   newest(): Newest | undefined {
-    const values = new Map<string, Pairs>()
+    const values = new Map<string, KeyValuePairs>()
     let index = 0
     try {
       for (const path of this.paths) {
@@ -96,7 +96,7 @@ export class StagedKeys implements Keys {
 }
 
 /** The keys that wait for a turn. */
-export function stagedPairs(now: Snapshot, live: readonly string[], stagesExpiring: boolean): Pairs {
+export function stagedPairs(now: Snapshot, live: readonly string[], stagesExpiring: boolean): KeyValuePairs {
   return [...now.values].filter(([key]) => !isLive(key, now, live, stagesExpiring))
 }
 

@@ -6,10 +6,16 @@
 import { once } from 'node:events'
 import { exponentialDelayMs, pause } from '../../platform/backoff.ts'
 import type { Diagnosis, PublicReason } from '../../platform/public-reason.ts'
-import { isHealthy, isSick } from '../../rollout/queue.ts'
-import { isConfirmed, NO_ROUND, REASON_CHARS_MAX, type Report, type State } from '../../rollout/records.ts'
-import type { Settings } from '../../rollout/settings.ts'
-import { shortId, UNCHECKED } from '../../rollout/status.ts'
+import { isHealthy, isUnhealthy } from '../../rollout/queue.ts'
+import {
+  isConfirmed,
+  NO_ROUND,
+  type ParticipantReport,
+  REASON_CHARS_MAX,
+  type RolloutState,
+} from '../../rollout/records.ts'
+import type { VersionSettings } from '../../rollout/settings.ts'
+import { shortId, UNCHECKED_WARNING } from '../../rollout/status.ts'
 import { Condition } from './condition.ts'
 import type { FirstVersion } from './first-version.ts'
 import type { CopyOptions } from './ports.ts'
@@ -26,17 +32,17 @@ export class Trials {
   readonly #over: AbortSignal
   readonly #onChange: () => void
   readonly #condition: Condition
-  #state: State | undefined
-  #runs: Settings | undefined
+  #state: RolloutState | undefined
+  #runs: VersionSettings | undefined
   /** The last that it ran and that the group had confirmed. */
-  #good: Settings | undefined
+  #good: VersionSettings | undefined
   /** The last round whose target it ran or tried. */
   #round = NO_ROUND
   /** `switching`: to a version from which there is no way back. */
   #phase: 'idle' | 'trying' | 'switching' = 'idle'
   #problem: PublicReason | undefined
   #wentBackMs = Number.NEGATIVE_INFINITY
-  #refused: Report['refused']
+  #refused: ParticipantReport['refused']
   #abstention: { readonly version: string; readonly count: number; readonly untilMs: number } | undefined
   #work: { readonly isWatch: boolean; readonly end: AbortController } | undefined
 
@@ -47,7 +53,7 @@ export class Trials {
     this.#condition = new Condition(options.settleMs)
   }
 
-  get report(): Report {
+  get report(): ParticipantReport {
     const { name, traffic, program } = this.#options
     const { reason, isStarting } = this.#condition
     const report = {
@@ -64,7 +70,7 @@ export class Trials {
     return isHealthy(report) ? report : { ...report, abstains: this.#abstains() }
   }
 
-  get good(): Settings | undefined {
+  get good(): VersionSettings | undefined {
     return this.#good
   }
 
@@ -97,13 +103,13 @@ export class Trials {
   }
 
   /** It ends a watch. A copy that has begun to go back gives the turn back later. @param settings Those of the target. */
-  takeTurn(state: State, settings: Settings): void {
+  takeTurn(state: RolloutState, settings: VersionSettings): void {
     if (this.#phase !== 'idle' || this.#over.aborted) return
     this.abort()
     this.#round = state.round
     this.#refused = undefined
-    if (state.isAccepted !== true && !(isConfirmed(state) && isSick(this.report)))
-      return this.#begin((signal) => this.#try(settings, this.#runs as Settings, signal))
+    if (state.isAccepted !== true && !(isConfirmed(state) && isUnhealthy(this.report)))
+      return this.#begin((signal) => this.#try(settings, this.#runs as VersionSettings, signal))
     this.#begin(() => this.#adopt(settings))
   }
 
@@ -119,7 +125,7 @@ export class Trials {
   }
 
   /** Brings the report up to date. */
-  observe(state: State | undefined): void {
+  observe(state: RolloutState | undefined): void {
     const { program } = this.#options
     const runs = this.#runs
     this.#state = state
@@ -154,7 +160,7 @@ export class Trials {
     }
   }
 
-  async #try(settings: Settings, before: Settings, signal: AbortSignal): Promise<void> {
+  async #try(settings: VersionSettings, before: VersionSettings, signal: AbortSignal): Promise<void> {
     const { program, settleMs, log } = this.#options
     const version = shortId(settings.id)
     const wasHealthy = isHealthy(this.report)
@@ -163,7 +169,7 @@ export class Trials {
       { version },
       `${this.#round === NO_ROUND ? 'no copy is healthy' : "this copy's turn"}: trying the new version`,
     )
-    if (program.isUnchecked()) log.warn({ version }, UNCHECKED)
+    if (program.isUnchecked()) log.warn({ version }, UNCHECKED_WARNING)
     program.trust(false)
     const using = program.use(settings, true)
     // The old program may still be draining when another copy refuses the version. Then this one never starts it.
@@ -187,20 +193,20 @@ export class Trials {
     log.info({ version }, 'the new version works')
   }
 
-  async #watch(runs: Settings, signal: AbortSignal): Promise<void> {
+  async #watch(runs: VersionSettings, signal: AbortSignal): Promise<void> {
     const reason = await this.#options.program.judge(Number.POSITIVE_INFINITY, signal)
     if (reason === undefined || signal.aborted) return
     // It may have gone back to this version from a newer one, whose round is not to blame.
     this.refuse(runs.id === this.#state?.target.id ? this.#round : NO_ROUND, runs.id, { reason })
-    await this.#switchTo(this.#good as Settings, 'going back to')
+    await this.#switchTo(this.#good as VersionSettings, 'going back to')
   }
 
-  #adopt(settings: Settings): Promise<void> {
+  #adopt(settings: VersionSettings): Promise<void> {
     this.#good = settings
     return this.#switchTo(settings, 'taking')
   }
 
-  async #switchTo(settings: Settings, verb: string): Promise<void> {
+  async #switchTo(settings: VersionSettings, verb: string): Promise<void> {
     const { program, settleMs, log } = this.#options
     const version = shortId(settings.id)
     if (this.#over.aborted) return

@@ -1,6 +1,6 @@
 /** Purges the copies of a key's values that rollouts keep in the store. `src/rollout/purge.ts` decides what to remove. */
-import { type Purged, purgeLane } from '../../rollout/purge.ts'
-import { groupOf, keysOf, type LaneKey, laneOf, ROLLOUTS, VALUES } from '../../rollout/records.ts'
+import { type PurgedKey, purgeCohort } from '../../rollout/purge.ts'
+import { type CohortKey, groupOf, keysOf, parseCohort, ROLLOUTS_DIR, VALUES_DIR } from '../../rollout/records.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { AccessDenial, Permit } from '../access/permit.ts'
 import { parseTransaction } from '../changes/transaction-body.ts'
@@ -19,8 +19,8 @@ export async function purgeRollouts(
 ): Promise<readonly string[]> {
   const purged = { key, indexOf: (path: string) => member.store.tree.find(path)?.modifiedIndex }
   const remaining = new Set<string>()
-  for (const node of childrenOf(member.store.tree.find(VALUES)).flatMap(childrenOf)) {
-    const directory = ROLLOUTS + node.key.slice(VALUES.length)
+  for (const node of childrenOf(member.store.tree.find(VALUES_DIR)).flatMap(childrenOf)) {
+    const directory = ROLLOUTS_DIR + node.key.slice(VALUES_DIR.length)
     // A service may write arbitrary data there, and that must not keep root from purging the other groups.
     const isClean = await purgeDirectory(member, permit, directory, purged).catch((error: Error) =>
       log.warn({ directory, error: error.name }, 'cannot purge the versions of a rollout'),
@@ -30,13 +30,18 @@ export async function purgeRollouts(
   return [...remaining]
 }
 
-async function purgeDirectory(member: MemberPort, permit: Permit, directory: string, purged: Purged): Promise<boolean> {
+async function purgeDirectory(
+  member: MemberPort,
+  permit: Permit,
+  directory: string,
+  purged: PurgedKey,
+): Promise<boolean> {
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
     const { tree } = member.store
     const own = tree.find(directory)
-    const lane = laneOf(directory, [own, ...childrenOf(own)].flatMap(filesIn))
+    const lane = parseCohort(directory, [own, ...childrenOf(own)].flatMap(filesIn))
     const stored = filesIn(tree.find(keysOf(directory).values('').slice(0, -1)))
-    const decision = purgeLane(lane, new Map(stored.map(({ path, value }) => [path, value])), purged)
+    const decision = purgeCohort(lane, new Map(stored.map(({ path, value }) => [path, value])), purged)
     if (decision === 'needed') return false
     if (decision.changes.length === 0) return true
     const command = parseTransaction(decision, HTTP_LIMITS, member.wallNowMs())
@@ -50,7 +55,7 @@ function childrenOf(node: Node | undefined): readonly Node[] {
   return [...(node?.children?.values() ?? [])]
 }
 
-function filesIn(node: Node | undefined): readonly LaneKey[] {
+function filesIn(node: Node | undefined): readonly CohortKey[] {
   return childrenOf(node).flatMap(({ key: path, value, modifiedIndex }) =>
     value === undefined ? [] : { path, value, modifiedIndex },
   )

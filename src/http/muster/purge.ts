@@ -4,7 +4,7 @@
  */
 
 import type { FastifyInstance } from 'fastify'
-import { ROLLOUTS, VALUES } from '../../rollout/records.ts'
+import { ROLLOUTS_DIR, VALUES_DIR } from '../../rollout/records.ts'
 import { cleanPath } from '../../store/tree/path.ts'
 import { quorumReadOrThrow } from '../access/change-records.ts'
 import { type AccessDenial, rejectionOf } from '../access/permit.ts'
@@ -39,7 +39,7 @@ export async function purgeRoutes(app: FastifyInstance, context: RouteContext): 
     const rollouts = await purgeRollouts(context, permit, key)
     const purge = (path: string) =>
       new Promise<ClusterWriteResult | AccessDenial>((done) => permit.write({ kind: 'purge', key: path }, done, false))
-    const results = await Promise.all([purge(VALUES), purge(ROLLOUTS), purge(key)])
+    const results = await Promise.all([purge(VALUES_DIR), purge(ROLLOUTS_DIR), purge(key)])
     const result = results.find(({ ok }) => !ok) ?? results[2]
     audit.action(request.caller, 'history.purged', { key }, result.ok)
     if ('denied' in result) throw rejectionOf(result)

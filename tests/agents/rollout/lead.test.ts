@@ -1,11 +1,11 @@
 /** What a lead leaves in the store. */
 import { expect, onTestFinished, test } from 'vitest'
 import { Lead } from '../../../src/agents/rollout/lead.ts'
-import { keysOf, ROLLOUTS } from '../../../src/rollout/records.ts'
+import { keysOf, ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
 import { settingsOf } from '../../../src/rollout/settings.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
 
-const LANE = `${ROLLOUTS}/web/lane`
+const LANE = `${ROLLOUTS_DIR}/web/lane`
 const version = (value, index) => ({ index, settings: settingsOf(new Map([['/app', [['/app/value', value]]]])) })
 
 test('the values of a change leave the store though it was taken back between two sweeps', async () => {
@@ -54,8 +54,8 @@ async function leading() {
     await begun()
     await client.set(keys.state, JSON.stringify({ ...(await state()), failure: { copy: 'a', reason: 'it exited' } }))
     // Once the lead has removed this turn, it knows of the failure too.
-    await client.set(keys.turn('gone'), '{"name":"gone"}')
-    await expect.poll(() => client.peek(keys.turn('gone'))).toBeUndefined()
+    await client.set(keys.slot('gone'), '{"name":"gone"}')
+    await expect.poll(() => client.peek(keys.slot('gone'))).toBeUndefined()
   }
   read('0 0 0')
   await begun()

@@ -1,5 +1,5 @@
 /** The page of one service, `#/service/NAME`: its instances, its rollout and its configuration. */
-import { lanesIn, ROLLOUTS } from '../../../../src/rollout/records.ts'
+import { cohortsInListing, ROLLOUTS_DIR } from '../../../../src/rollout/records.ts'
 import { statusesOf } from '../../../../src/rollout/status.ts'
 import { rest } from '../../../state.ts'
 import { GroupCard } from '../../rollouts/group.tsx'
@@ -18,8 +18,8 @@ export function ServicePage() {
 function Service({ name }: { readonly name: string }) {
   // The defaults of `muster run`. An instance's record names neither its group nor its configuration.
   const group = name.replaceAll('/', '.')
-  const { node, problem } = useSubtree(`${ROLLOUTS}/${group}/`)
-  const statuses = statusesOf(lanesIn(node ?? {}))
+  const { node, problem } = useSubtree(`${ROLLOUTS_DIR}/${group}/`)
+  const statuses = statusesOf(cohortsInListing(node ?? {}))
   const followed = statuses.flatMap(({ paths }) => paths).filter((path) => !`${path}/`.startsWith('/services/'))
   const paths = followed.length > 0 ? [...new Set(followed)] : [`/config/${name}`]
   return (

@@ -1,0 +1,141 @@
+/**
+ * Derives, key by key, the values that a group has confirmed and refused.
+ *
+ * They are computed from all cohorts, including those whose participants are gone. So there is no second record that could disagree.
+ */
+import { isWithin, mapTree } from '../document/node.ts'
+import { decodeShape, encodeShape, isShapeKey, shapeAt, shapeKey } from '../document/shape.ts'
+import type { VersionRefusal } from './decide.ts'
+import type { RolloutState } from './records.ts'
+import { type KeyValuePairs, mapPairs, type VersionSettings } from './settings.ts'
+
+/** The paths that a cohort follows. */
+export interface CohortScope extends Pick<RolloutState, 'paths' | 'live'> {
+  readonly directory: string
+}
+
+/** The last good version of one cohort, and the version that it has refused, if any. */
+export interface CohortResult extends CohortScope {
+  readonly good: VersionSettings
+  /** The store index at which `good` was read. */
+  readonly index: number
+  readonly refused?: { readonly refusal: VersionRefusal; readonly settings: VersionSettings } | undefined
+}
+
+/** Keys with their new values. An undefined value means that the key was removed. */
+export type KeyChanges = readonly (readonly [key: string, value: string | undefined])[]
+
+/** For each key, the latest value that any cohort has confirmed. Keys that no cohort has followed are taken from `base`. */
+export function lastGoodSettings(
+  base: VersionSettings,
+  scope: CohortScope,
+  group: readonly CohortResult[],
+): VersionSettings {
+  const oldestFirst = group.toSorted((a, b) => a.index - b.index)
+  const latest = mapPairs(base, (pairs, path) =>
+    oldestFirst.reduce((sofar, cohort) => overlayGoodValues(sofar, path, scope, cohort), pairs),
+  )
+  const own = group.find(({ directory }) => directory === scope.directory)
+  const suspects = own === undefined ? [] : suspectChanges(own, scope, group)
+  if (own === undefined || !containsChanges(latest, scope, suspects)) return latest
+  // The change works for another release of the program, but this cohort has refused it.
+  const keys = new Set(suspects.map(([key]) => key))
+  return mapPairs(latest, (pairs, path) => [
+    ...pairs.filter(([key]) => !keys.has(key)),
+    ...(own.good.values.get(path) ?? []).filter(([key]) => keys.has(key)),
+  ])
+}
+
+/** The refusals whose change these settings still contain. A refusal from another cohort names that cohort in its field `lane`. */
+export function refusalsOf(
+  settings: VersionSettings,
+  scope: CohortScope,
+  group: readonly CohortResult[],
+): readonly VersionRefusal[] {
+  return group.flatMap((cohort) => {
+    if (cohort.refused === undefined || !containsChanges(settings, scope, suspectChanges(cohort, scope, group)))
+      return []
+    const { refusal } = cohort.refused
+    return cohort.directory === scope.directory ? refusal : { ...refusal, judge: undefined, lane: cohort.directory }
+  })
+}
+
+/**
+ * Whether the settings contain every key of a change that is in their scope. It is unknown which key was at fault, so any key that differs
+ * may be the fix.
+ */
+export function containsChanges(settings: VersionSettings, scope: CohortScope, changes: KeyChanges): boolean {
+  const visible = changes.filter(([key]) => follows(scope, key))
+  const values = byKey(settings)
+  return visible.length > 0 && visible.every(([key, value]) => values.get(key) === value)
+}
+
+/** Whether both changes give some key the same value. */
+export function changesOverlap(some: KeyChanges, others: KeyChanges): boolean {
+  return subtractChanges(some, others).length < some.length
+}
+
+export function subtractChanges(some: KeyChanges, others: KeyChanges): KeyChanges {
+  const values = new Map(others)
+  return some.filter(([key, value]) => !values.has(key) || values.get(key) !== value)
+}
+
+/** Shape keys count only if nothing else differs, since every new key changes a shape. */
+export function changesBetween(before: VersionSettings, after: VersionSettings): KeyChanges {
+  const [old, now] = [byKey(before), byKey(after)]
+  const keys = [...new Set([...old.keys(), ...now.keys()])].filter((key) => old.get(key) !== now.get(key))
+  return (keys.every(isShapeKey) ? keys : keys.filter((key) => !isShapeKey(key))).map((key) => [key, now.get(key)])
+}
+
+/** The part of a cohort's refused change that the requesting cohort must avoid. */
+function suspectChanges(cohort: CohortResult, requester: CohortScope, group: readonly CohortResult[]): KeyChanges {
+  if (cohort.refused === undefined) return []
+  const { settings, refusal } = cohort.refused
+  const changes = changesBetween(cohort.good, settings)
+  const later = group
+    .filter(({ index }) => index > cohort.index)
+    .map((other) => ({ ...other, values: byKey(other.good) }))
+  const unproven = changes.filter(
+    ([key, value]) => !later.some((other) => follows(other, key) && other.values.get(key) === value),
+  )
+  if (cohort.directory === requester.directory) return unproven.length > 0 ? unproven : changes
+  // A cohort without participants does not notice that a value was replaced.
+  return unproven.filter(([key]) => !later.some((other) => follows(other, key) && other.index > refusal.version.index))
+}
+
+function overlayGoodValues(base: KeyValuePairs, path: string, scope: CohortScope, cohort: CohortResult): KeyValuePairs {
+  let pairs = base
+  for (const [theirPath, theirs] of cohort.good.values) {
+    const [outer, inner] = theirPath.length < path.length ? [theirPath, path] : [path, theirPath]
+    if (!isWithin(outer, inner) || inner.includes('/_', outer.length - 1)) continue
+    const isShared = (key: string): boolean => isWithin(inner, key) && follows(cohort, key) && follows(scope, key)
+    const shape = mergeShapes(pairs, path, theirs, theirPath)
+    pairs = [...pairs.filter(([key]) => !isShared(key)), ...theirs.filter(([key]) => isShared(key))].filter(
+      ([key]) => !isShapeKey(key),
+    )
+    if (shape !== undefined) pairs = [...pairs, [shapeKey(path), shape]]
+  }
+  return pairs
+}
+
+/** Merges the shapes of two followed paths. Lists and types must match the values that they were stored with. */
+function mergeShapes(ours: KeyValuePairs, path: string, theirs: KeyValuePairs, theirPath: string): string | undefined {
+  const [ourText, theirText] = [new Map(ours).get(shapeKey(path)), new Map(theirs).get(shapeKey(theirPath))]
+  if (path === theirPath) return theirText
+  const [whole, part] = [decodeShape(ourText), decodeShape(theirText)]
+  const shape = isWithin(theirPath, path)
+    ? part && shapeAt(new Map([[theirPath, part]]), path)
+    : whole &&
+      mapTree(whole, path, (node, key) =>
+        key === theirPath ? part && { ...node, type: part.type, children: part.children } : node,
+      )
+  return shape && encodeShape(shape)
+}
+
+function follows({ paths, live }: CohortScope, key: string): boolean {
+  return paths.some((path) => isWithin(path, key)) && !live.some((path) => isWithin(path, key))
+}
+
+function byKey({ values }: VersionSettings): ReadonlyMap<string, string> {
+  return new Map([...values.values()].flat())
+}
