@@ -1,57 +1,60 @@
 /**
- * The life of one supervised program, as a state machine without I/O.
+ * The lifecycle of one supervised program, as a state machine without I/O.
  *
- * An input only records a fact. Each step then derives what is due from all facts, so no order of inputs needs a case of its own.
+ * An input only records a fact. Each step then derives the next actions from all facts, so no order of inputs needs a special case.
  */
-import { Traffic } from './traffic.ts'
+import { TrafficState } from './traffic.ts'
 import { Trial } from './trial.ts'
 import {
-  type Health,
-  type Input,
+  type HealthResult,
+  type LifecycleInput,
+  type LifecycleOutput,
   type LifecycleSettings,
+  type ListingState,
   NEVER,
-  type Output,
-  type Presence,
+  type ProgramVitals,
   type StopRequest,
-  type Vitals,
 } from './types.ts'
 
-/** A reload signal kills a program that has no handler yet. Without a check, nothing shows when it has one. */
+/** A reload signal kills a program that has not installed its handler yet. Without a health check, there is no way to detect when it has. */
 const RELOAD_GRACE_MS = 1_000
 const STATUS_ABANDONED = 1
 
-/** `down`: it has exited. `abandoned`: it should stop, and we may not signal it. `ended`: nothing more will happen. */
-type Phase = 'new' | 'running' | 'stopping' | 'down' | 'abandoned' | 'ended'
+/** `down`: the program has exited. `abandoned`: it should stop, but we lack permission to signal it. `ended`: the final state. */
+type LifecyclePhase = 'new' | 'running' | 'stopping' | 'down' | 'abandoned' | 'ended'
 
 export class Lifecycle {
   readonly #settings: LifecycleSettings
-  readonly #traffic: Traffic
-  #phase: Phase = 'new'
-  /** Running: when it can be reloaded. Stopping: when it is killed. Abandoned: when we leave. */
+  readonly #traffic: TrafficState
+  #phase: LifecyclePhase = 'new'
+  /**
+   * The deadline of the current phase. `running`: when the program may be reloaded. `stopping`: when it is killed. `abandoned`: when we
+   * stop waiting for it.
+   */
   #dueMs = NEVER
   #hasNewVersion = false
   #isHeld = false
   #stop: (StopRequest & { readonly crash?: string }) | undefined
-  #forced: NodeJS.Signals | undefined
+  #forcedSignal: NodeJS.Signals | undefined
   #status = 0
   #trial: Trial | undefined
   #checksStarted = 0
-  /** Undefined: no checks run. */
+  /** Undefined while no health checks run. */
   #checkId: number | undefined
-  #health: Health | undefined
+  #health: HealthResult | undefined
   #startedMs = NEVER
   #hasPassed = false
 
   constructor(settings: LifecycleSettings) {
     this.#settings = settings
-    this.#traffic = new Traffic(settings)
+    this.#traffic = new TrafficState(settings)
   }
 
-  get phase(): Phase {
+  get phase(): LifecyclePhase {
     return this.#phase
   }
 
-  get traffic(): Traffic['phase'] {
+  get traffic(): TrafficState['phase'] {
     return this.#traffic.phase
   }
 
@@ -72,7 +75,7 @@ export class Lifecycle {
     return this.#phase === 'ended' ? NEVER : Math.min(this.#dueMs, this.#traffic.dueMs, this.#trial?.dueMs ?? NEVER)
   }
 
-  vitals(nowMs: number): Vitals {
+  vitals(nowMs: number): ProgramVitals {
     const { check, startMs } = this.#settings
     const run = {
       upMs: Math.max(0, nowMs - this.#startedMs),
@@ -83,23 +86,23 @@ export class Lifecycle {
     return { ...run, check: this.#health.status === 'critical' ? 'failing' : 'passing', output: this.#health.output }
   }
 
-  /** @returns what to do, in order. */
-  step(input: Input, nowMs: number): readonly Output[] {
+  /** @returns the actions to perform, in order. */
+  step(input: LifecycleInput, nowMs: number): readonly LifecycleOutput[] {
     if (this.#phase === 'ended' || (input.kind === 'checked' && input.id !== this.#checkId)) return []
     this.#record(input, nowMs)
     if (this.#stop !== undefined) this.#trial = undefined
     return [
       ...this.#startIfDue(nowMs),
-      ...this.#judge(nowMs, input.kind === 'checked' ? input.health : undefined),
-      ...this.#traffic.show(this.#presence(), nowMs),
+      ...this.#advanceTrial(nowMs, input.kind === 'checked' ? input.health : undefined),
+      ...this.#traffic.publish(this.#desiredListing(), nowMs),
       ...this.#stopIfDue(nowMs),
-      ...this.#arrangeChecks(),
-      ...this.#expire(nowMs),
+      ...this.#startOrStopChecks(),
+      ...this.#handleDeadline(nowMs),
       ...this.#endIfDue(),
     ]
   }
 
-  #record(input: Input, nowMs: number): void {
+  #record(input: LifecycleInput, nowMs: number): void {
     switch (input.kind) {
       case 'version':
         this.#hasNewVersion = true
@@ -132,7 +135,7 @@ export class Lifecycle {
         break
       case 'force':
         this.#stop ??= {}
-        this.#forced = input.signal
+        this.#forcedSignal = input.signal
         break
       case 'signal refused':
         this.#hasNewVersion = false
@@ -159,7 +162,7 @@ export class Lifecycle {
     return this.#phase !== 'new' && this.#phase !== 'down'
   }
 
-  #startIfDue(nowMs: number): readonly Output[] {
+  #startIfDue(nowMs: number): readonly LifecycleOutput[] {
     if (!this.isStartPending || this.#hasProcess) return []
     const { check, startMs } = this.#settings
     this.#hasNewVersion = false
@@ -169,15 +172,15 @@ export class Lifecycle {
     return [{ kind: 'start' }]
   }
 
-  #judge(nowMs: number, health: Health | undefined): readonly Output[] {
+  #advanceTrial(nowMs: number, health: HealthResult | undefined): readonly LifecycleOutput[] {
     if (this.#trial === undefined || this.#hasNewVersion) return []
-    const output: Output | undefined =
+    const output: LifecycleOutput | undefined =
       this.#phase === 'down' ? { kind: 'verdict', failure: this.#exitText } : this.#trial.advance(nowMs, health)
     if (output?.kind === 'verdict') this.#trial = undefined
     return output === undefined ? [] : [output]
   }
 
-  #presence(): Presence {
+  #desiredListing(): ListingState {
     const starting = { kind: 'unlist', status: 'critical', reason: 'starting' } as const
     if (this.#stop !== undefined) return { kind: 'deregister', crash: this.#stop.crash }
     if (this.#phase === 'new') return starting
@@ -191,19 +194,19 @@ export class Lifecycle {
     return status === 'warning' ? { kind: 'list', warning: output } : { kind: 'list' }
   }
 
-  #stopIfDue(nowMs: number): readonly Output[] {
+  #stopIfDue(nowMs: number): readonly LifecycleOutput[] {
     this.#traffic.advance(nowMs)
     const isPlanned = this.#phase === 'running' && (this.#stop !== undefined || this.#hasNewVersion)
-    const isForced = this.#forced !== undefined && this.#hasProcess && this.traffic !== 'unlisting'
+    const isForced = this.#forcedSignal !== undefined && this.#hasProcess && this.traffic !== 'unlisting'
     if (!isForced && !(isPlanned && this.traffic === 'none')) return []
-    const signal = this.#forced ?? this.#stop?.signal ?? this.#settings.stopSignal
-    this.#forced = undefined
+    const signal = this.#forcedSignal ?? this.#stop?.signal ?? this.#settings.stopSignal
+    this.#forcedSignal = undefined
     this.#enter('stopping', nowMs + this.#settings.killMs)
     return [{ kind: 'signal', signal }]
   }
 
-  /** Checks end as soon as the program may be replaced, so that no result of one program counts for the next. */
-  #arrangeChecks(): readonly Output[] {
+  /** Checks stop as soon as the program may be replaced, so that no result of one process counts for the next. */
+  #startOrStopChecks(): readonly LifecycleOutput[] {
     const { check } = this.#settings
     const isSteady = this.#phase === 'running' && this.#stop === undefined && !this.#hasNewVersion && !this.#isHeld
     const isWanted = isSteady && check !== 'none'
@@ -213,20 +216,20 @@ export class Lifecycle {
     return [this.#checkId === undefined ? { kind: 'stop checks' } : { kind: 'start checks', id: this.#checkId }]
   }
 
-  #expire(nowMs: number): readonly Output[] {
+  #handleDeadline(nowMs: number): readonly LifecycleOutput[] {
     if (nowMs < this.#dueMs) return []
     this.#dueMs = NEVER
     if (this.#phase === 'abandoned') this.#recordExit(STATUS_ABANDONED, false)
     return this.#phase === 'stopping' ? [{ kind: 'signal', signal: 'SIGKILL' }] : []
   }
 
-  #endIfDue(): readonly Output[] {
+  #endIfDue(): readonly LifecycleOutput[] {
     if (this.#stop === undefined || this.#hasProcess) return []
     this.#enter('ended', NEVER)
     return [{ kind: 'end', status: this.#status }]
   }
 
-  #enter(phase: Phase, dueMs: number): void {
+  #enter(phase: LifecyclePhase, dueMs: number): void {
     this.#phase = phase
     this.#dueMs = dueMs
   }

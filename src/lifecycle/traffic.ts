@@ -1,23 +1,26 @@
-/** Whether requests may still arrive: listed, then unlisting until the store confirms, then lingering until readers have noticed. */
-import { type LifecycleSettings, NEVER, type Output, type Presence } from './types.ts'
+/**
+ * Tracks whether requests may still reach a program. It is `listed` in service discovery, then `unlisting` until the store confirms the
+ * removal, then `lingering` until clients have noticed.
+ */
+import { type LifecycleOutput, type LifecycleSettings, type ListingState, NEVER } from './types.ts'
 
-export class Traffic {
+export class TrafficState {
   phase: 'none' | 'listed' | 'unlisting' | 'lingering' = 'none'
   dueMs = NEVER
   readonly #settings: LifecycleSettings
-  /** Counts the listings, so that a late confirmation is not taken for that of a later one. */
+  /** Incremented each time the program is listed, so that a late confirmation is not mistaken for that of a later removal. */
   #id = 0
-  #shown = ''
+  #published = ''
 
   constructor(settings: LifecycleSettings) {
     this.#settings = settings
   }
 
-  /** @returns what to tell the store, if this is news. */
-  show(presence: Presence, nowMs: number): readonly Output[] {
+  /** @returns the update to send to the store, or nothing if the state is unchanged. */
+  publish(presence: ListingState, nowMs: number): readonly LifecycleOutput[] {
     const text = JSON.stringify(presence)
-    if (text === this.#shown) return []
-    this.#shown = text
+    if (text === this.#published) return []
+    this.#published = text
     if (presence.kind === 'list') {
       this.#id += 1
       this.#enter('listed', NEVER)
@@ -30,12 +33,12 @@ export class Traffic {
   }
 
   advance(nowMs: number): void {
-    // The store may have removed the address and lost only its answer, so readers still get their time.
+    // The store may have removed the address and only its response was lost, so clients still get time to notice.
     if (this.phase === 'unlisting' && nowMs >= this.dueMs) this.confirm(this.#id, nowMs)
     if (this.phase === 'lingering' && nowMs >= this.dueMs) this.#enter('none', NEVER)
   }
 
-  #enter(phase: Traffic['phase'], dueMs: number): void {
+  #enter(phase: TrafficState['phase'], dueMs: number): void {
     this.phase = phase
     this.dueMs = dueMs
   }

@@ -1,8 +1,11 @@
-/** The trial of one version: the program has to become healthy in time, stay so for the settle time, and pass one more check. */
-import { type Health, type LifecycleSettings, NEVER, type Output } from './types.ts'
+/**
+ * The trial of one configuration version: the program must become healthy in time, stay healthy for the settle time, and pass one more
+ * check.
+ */
+import { type HealthResult, type LifecycleOutput, type LifecycleSettings, NEVER } from './types.ts'
 
-const PASSED: Output = { kind: 'verdict', failure: undefined }
-const CHECK_NOW: Output = { kind: 'check now' }
+const PASSED: LifecycleOutput = { kind: 'verdict', failure: undefined }
+const CHECK_NOW: LifecycleOutput = { kind: 'check now' }
 
 export class Trial {
   dueMs = NEVER
@@ -16,8 +19,8 @@ export class Trial {
     this.settleMs = settleMs
   }
 
-  /** Its time runs from the first call. @param health A result that has just arrived. */
-  advance(nowMs: number, health: Health | undefined): Output | undefined {
+  /** The trial starts with the first call. @param health A check result that has just arrived. */
+  advance(nowMs: number, health: HealthResult | undefined): LifecycleOutput | undefined {
     const { check, startMs } = this.#settings
     if (check === 'none') {
       if (this.#phase === 'new') this.#enter('settling', nowMs + this.settleMs)
@@ -27,16 +30,16 @@ export class Trial {
       this.#enter('starting', nowMs + startMs)
       return CHECK_NOW
     }
-    const verdict = health && this.#judge(nowMs, health)
-    if (verdict !== undefined || nowMs < this.dueMs) return verdict
+    const result = health && this.#onCheckResult(nowMs, health)
+    if (result !== undefined || nowMs < this.dueMs) return result
     if (this.#phase !== 'settling')
       return { kind: 'verdict', failure: `the health check did not pass within ${startMs / 1000} s: ${this.#output}` }
-    // After a reload by signal, the first check may have seen the old configuration, and may have been the only one.
+    // After a reload by signal, the first check may have tested the old configuration, and may have been the only check.
     this.#enter('confirming', nowMs + startMs)
     return CHECK_NOW
   }
 
-  #judge(nowMs: number, { status, output, isGood }: Health): Output | undefined {
+  #onCheckResult(nowMs: number, { status, output, isGood }: HealthResult): LifecycleOutput | undefined {
     this.#output = output
     if (status === 'critical')
       return this.#phase === 'starting' ? undefined : { kind: 'verdict', failure: `the health check failed: ${output}` }

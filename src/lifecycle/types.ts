@@ -1,70 +1,73 @@
-/** What the life of a program is given, and what it decides. All times are milliseconds. */
+/**
+ * The settings, inputs and outputs of the `Lifecycle` state machine. A program is "listed" while its address is in service discovery. All
+ * times are in milliseconds.
+ */
 
 export interface LifecycleSettings {
-  /** `always`: the program is listed only while its check passes. `for rollouts`: the check has no say in the listing. */
+  /** `always`: the program is listed only while its check passes. `for rollouts`: the check does not affect the listing. */
   readonly check: 'none' | 'for rollouts' | 'always'
   /** How long the check may take to pass after a change. */
   readonly startMs: number
-  /** How long unlisting may take. After that the store counts as away. */
+  /** How long unlisting may take. After that the store counts as unreachable. */
   readonly unlistMs: number
-  /** How long readers take to notice that an address is gone. */
+  /** How long clients take to notice that an address is gone. */
   readonly lingerMs: number
   readonly stopSignal: NodeJS.Signals
-  /** From the stop signal to SIGKILL. May be infinite. */
+  /** The time from the stop signal to SIGKILL. May be infinite. */
   readonly killMs: number
-  /** How long to wait at the end for a program that we may not signal. */
+  /** How long to wait at shutdown for a program that we lack permission to signal. */
   readonly abandonMs: number
 }
 
 /** The result of one check. */
-export interface Health {
-  /** After `--rise` and `--fall`. */
+export interface HealthResult {
+  /** The status after applying `--rise` and `--fall`. */
   readonly status: 'passing' | 'warning' | 'critical'
   readonly output: string
-  /** This check by itself. */
+  /** Whether this single check passed. */
   readonly isGood: boolean
 }
 
-/** How the present run of the program is doing. */
-export interface Vitals {
-  /** Since its start. */
+/** The state of the program's current process. */
+export interface ProgramVitals {
+  /** The time since the process started. */
   readonly upMs: number
-  /** How it has ended, if it has. */
+  /** Describes the exit, if the process has exited. */
   readonly exit?: string | undefined
-  /** `pending`: it has not passed yet, and still has time. */
+  /** `pending`: the check has not passed yet, and the start timeout has not expired. */
   readonly check: 'none' | 'pending' | 'passing' | 'failing'
   readonly output?: string | undefined
 }
 
 export interface StopRequest {
-  /** Instead of `stopSignal`. */
+  /** Overrides `stopSignal`. */
   readonly signal?: NodeJS.Signals | undefined
   /** The terminal or systemd has signalled the program too. */
   readonly isDelivered?: boolean
 }
 
-export type Input =
+export type LifecycleInput =
   /** A configuration is ready. Start the program with it, or restart it. */
   | { readonly kind: 'version' }
-  /** Judge the newest version. An infinite `settleMs` can only fail. */
+  /** Start a trial of the newest version. With an infinite `settleMs`, the trial ends only if it fails. */
   | { readonly kind: 'trial'; readonly settleMs: number }
   | { readonly kind: 'cancel trial' }
-  | { readonly kind: 'checked'; readonly id: number; readonly health: Health }
-  /** Nothing of the program is left. `mayRecover`: another version can be expected, even without a trial. */
+  | { readonly kind: 'checked'; readonly id: number; readonly health: HealthResult }
+  /** All processes of the program have exited. `mayRecover`: another version can be expected, even without a trial. */
   | { readonly kind: 'exited'; readonly status: number; readonly mayRecover: boolean }
   /** The store has confirmed the `unlist` or `deregister` with this id. */
   | { readonly kind: 'unlisted'; readonly id: number }
   /** While it is held, the program runs without being listed. */
   | { readonly kind: 'hold'; readonly isHeld: boolean }
   | ({ readonly kind: 'stop' } & StopRequest)
-  /** The operator will not wait: skip the linger, and send this signal even if one was sent before. */
+  /** The operator forces the stop: skip `lingerMs`, and send this signal even if one was sent before. */
   | { readonly kind: 'force'; readonly signal: NodeJS.Signals }
-  /** The last signal could not be sent, as to a program behind sudo. */
+  /** The last signal could not be sent, for example to a program that runs under sudo. */
   | { readonly kind: 'signal refused' }
   | { readonly kind: 'tick' }
 
-/** What readers are to know of the program. */
-export type Presence =
+/** The state of the program to publish in service discovery. */
+export type ListingState =
   | { readonly kind: 'list'; readonly warning?: string }
   | {
       readonly kind: 'unlist'
@@ -72,18 +75,18 @@ export type Presence =
       readonly reason: string
       readonly isByCheck?: true
     }
-  /** For good. `crash` says why, if the program has failed. */
+  /** Remove the program permanently. `crash` has the reason if the program has failed. */
   | { readonly kind: 'deregister'; readonly crash: string | undefined }
 
-export type Output =
+export type LifecycleOutput =
   | { readonly kind: 'start' }
   | { readonly kind: 'signal'; readonly signal: NodeJS.Signals }
-  | (Presence & { readonly id: number })
-  /** Forget earlier results, and report each new one with this id. */
+  | (ListingState & { readonly id: number })
+  /** Discard earlier results, and report each new result with this id. */
   | { readonly kind: 'start checks'; readonly id: number }
   | { readonly kind: 'check now' }
   | { readonly kind: 'stop checks' }
-  /** The trial is over. After a failure the program stays as it is, even dead, until the next `version`. */
+  /** The trial has ended. After a failure the program is left as it is, even if it has exited, until the next `version`. */
   | { readonly kind: 'verdict'; readonly failure: string | undefined }
   | { readonly kind: 'end'; readonly status: number }
 

@@ -1,5 +1,5 @@
 /** Whether a program works, apart from any trial. It changes only on evidence, so a restart neither cures a copy nor makes it sick. */
-import type { Vitals } from '../../lifecycle/types.ts'
+import type { ProgramVitals } from '../../lifecycle/types.ts'
 import { type PublicReason, publicReason, trustedReason } from '../../platform/public-reason.ts'
 
 /** Without a check, a new program counts as healthy after so long, or after the settle time if that is shorter. */
@@ -24,7 +24,7 @@ export class Condition {
   }
 
   /** The supervisor words `exit` itself, and its `output` is the public reason of a check. */
-  update({ upMs, exit, check, output = '' }: Vitals): void {
+  update({ upMs, exit, check, output = '' }: ProgramVitals): void {
     const neededMs = this.hasCrashed ? this.#settleMs : Math.min(this.#settleMs, check === 'none' ? YOUNG_MS : 0)
     this.hasCrashed ||= exit !== undefined
     if (exit !== undefined) this.fail(trustedReason(exit))

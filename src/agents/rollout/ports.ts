@@ -1,7 +1,7 @@
 /** What a copy needs of the agent that it is a part of. */
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
-import type { Vitals } from '../../lifecycle/types.ts'
+import type { ProgramVitals } from '../../lifecycle/types.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Diagnosis, PublicReason } from '../../platform/public-reason.ts'
 import type { ParticipantReport } from '../../rollout/records.ts'
@@ -26,7 +26,7 @@ export interface Program {
   /** Resolves when it has been up and healthy for so long, or the signal aborts. @returns why it has not. */
   judge(forMs: number, signal: AbortSignal): Promise<PublicReason | undefined>
   /** A command that has exited waits for `use`. */
-  vitals(): Vitals
+  vitals(): ProgramVitals
   hasStarted(): boolean
   /** It runs, or something else runs it. */
   mayBeRunning(): boolean

@@ -1,7 +1,7 @@
 /** The listing of a supervisor that registers its program itself. */
 import { formatAddress } from '../../catalog/names.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
-import type { Presence } from '../../lifecycle/types.ts'
+import type { ListingState } from '../../lifecycle/types.ts'
 import type { Agent } from '../register/agent.ts'
 import type { Check } from '../register/checks/check.ts'
 import { checkName } from '../register/checks/reason.ts'
@@ -11,7 +11,7 @@ import type { Listing } from './supervisor.ts'
 /** @param deregisters False: at the end the keys are left to their TTL. @param check The supervisor's, to name it in the record. */
 export function agentListing(agent: Agent, deregisters: boolean, check?: Check): Listing {
   return {
-    async show(presence: Presence) {
+    async show(presence: ListingState) {
       if (presence.kind === 'deregister') return void (await agent.close(deregisters, presence.crash))
       const named = check && { check: checkName(check.target) }
       if (presence.kind === 'unlist')

@@ -4,7 +4,7 @@
  * A hold lasts as long as its connection, so a supervisor that dies cannot keep the service unlisted.
  */
 import { type ClientRequest, request } from 'node:http'
-import type { Presence } from '../../lifecycle/types.ts'
+import type { ListingState } from '../../lifecycle/types.ts'
 import type { AgentLog } from '../log.ts'
 import type { Listing } from './supervisor.ts'
 
@@ -23,7 +23,7 @@ export class OuterListing implements Listing {
   }
 
   /** The outer agent begins a stop and sees a crash by itself, so `deregister` needs no hold. */
-  async show({ kind }: Presence): Promise<void> {
+  async show({ kind }: ListingState): Promise<void> {
     if (kind === 'unlist') {
       this.#held ??= this.#hold()
       return this.#held

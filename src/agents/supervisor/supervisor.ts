@@ -2,13 +2,13 @@
 import process from 'node:process'
 import { Lifecycle } from '../../lifecycle/lifecycle.ts'
 import {
-  type Input,
+  type LifecycleInput,
+  type LifecycleOutput,
   type LifecycleSettings,
+  type ListingState,
   NEVER,
-  type Output,
-  type Presence,
+  type ProgramVitals,
   type StopRequest,
-  type Vitals,
 } from '../../lifecycle/types.ts'
 import { printable } from '../../platform/printable.ts'
 import { TIMER_MS_MAX } from '../../platform/sleeper.ts'
@@ -32,7 +32,7 @@ const DEFAULTS: LifecycleSettings = {
 /** Where readers learn of the program. */
 export interface Listing {
   /** Resolves when the store has it, or is given up. May reject once a later call has replaced it. */
-  show(presence: Presence): Promise<void>
+  show(presence: ListingState): Promise<void>
 }
 
 export interface SupervisorOptions {
@@ -104,7 +104,7 @@ export class Supervisor {
     return this.#life.traffic === 'listed'
   }
 
-  get vitals(): Vitals {
+  get vitals(): ProgramVitals {
     return this.#life.vitals(performance.now())
   }
 
@@ -177,7 +177,7 @@ export class Supervisor {
     this.#step({ kind: 'force', signal })
   }
 
-  #step(input: Input): void {
+  #step(input: LifecycleInput): void {
     const outputs = this.#life.step(input, performance.now())
     const replies = outputs.flatMap((output) => this.#perform(output) ?? [])
     for (const reply of replies) this.#step(reply)
@@ -189,7 +189,7 @@ export class Supervisor {
   }
 
   /** @returns an input that follows at once. */
-  #perform(output: Output): Input | undefined {
+  #perform(output: LifecycleOutput): LifecycleInput | undefined {
     switch (output.kind) {
       case 'start':
         return void this.#launch()
@@ -223,7 +223,7 @@ export class Supervisor {
     })
   }
 
-  #signal(signal: NodeJS.Signals): Input | undefined {
+  #signal(signal: NodeJS.Signals): LifecycleInput | undefined {
     if (this.#program === undefined) return { kind: 'exited', status: 0, mayRecover: false }
     try {
       this.#program.tree?.end(signal)
@@ -239,8 +239,9 @@ export class Supervisor {
     }
   }
 
-  #show(presence: Presence & { readonly id: number }): Input | undefined {
-    const confirmation: Input = presence.kind === 'list' ? { kind: 'tick' } : { kind: 'unlisted', id: presence.id }
+  #show(presence: ListingState & { readonly id: number }): LifecycleInput | undefined {
+    const confirmation: LifecycleInput =
+      presence.kind === 'list' ? { kind: 'tick' } : { kind: 'unlisted', id: presence.id }
     this.#shown = this.#options.listing?.show(presence).then(
       () => this.#step(confirmation),
       () => {},

@@ -3,7 +3,7 @@
  *
  * Owns: the loop, the time limit of each look, looking more often until the first success. Leaves to others: one look, counting.
  */
-import type { Health } from '../../../lifecycle/types.ts'
+import type { HealthResult } from '../../../lifecycle/types.ts'
 import { isSameDiagnosis } from '../../../platform/public-reason.ts'
 import { Sleeper } from '../../../platform/sleeper.ts'
 import type { Semaphore } from '../semaphore.ts'
@@ -25,7 +25,7 @@ export class Checker {
   readonly #gate: Semaphore
   readonly #tally: Tally
   readonly #onChange: ((result: CheckResult) => void) | undefined
-  readonly #onEach: ((health: Health) => void) | undefined
+  readonly #onEach: ((health: HealthResult) => void) | undefined
   readonly #over = new AbortController()
   readonly #alarm = new Sleeper()
   readonly #running: Promise<void>
@@ -40,7 +40,7 @@ export class Checker {
     check: Check,
     gate: Semaphore,
     onChange?: (result: CheckResult) => void,
-    onEach?: (health: Health) => void,
+    onEach?: (health: HealthResult) => void,
   ) {
     this.#onEach = onEach
     this.#check = check
