@@ -1,32 +1,36 @@
-/** What needs attention beyond the members' own alarms, for `muster status` and the console. */
+/** Builds the list of problems that need attention, beyond the members' own alarms, for `muster status` and the console. */
+
+import { ApiReader, type Get, ReadError } from './api-reader.ts'
 import { checkCluster } from './cluster.ts'
-import type { Finding, Item, Topic } from './item.ts'
+import type { AttentionItem, CheckFinding, Topic } from './item.ts'
 import { checkRollouts } from './rollouts.ts'
 import { checkServices } from './services.ts'
-import { type Get, ReadError, Source } from './source.ts'
 import { checkTokens } from './tokens.ts'
 
-/** Of each topic, so that many failing services cannot hide the token that is the cause. The rest is counted. */
+/**
+ * The limit applies to each topic, so that many failing services cannot hide the expired token that caused them. Further items are only
+ * counted.
+ */
 export const ITEMS_MAX = 10
-/** For all reads together. What is not read by then counts as unchecked. */
+/** The deadline for all reads together. Anything not read by then is reported as unchecked. */
 const TIMEOUT_MS = 5_000
 
 export interface Attention {
-  /** Critical ones come first. */
-  readonly items: readonly Item[]
-  /** How many further items there are. */
+  /** Critical items come first. */
+  readonly items: readonly AttentionItem[]
+  /** The number of items left out because of `ITEMS_MAX`. */
   readonly omitted: number
-  /** What could not be read, and why. An empty list of items says nothing about these. */
+  /** The checks that could not be run, with the reason. An empty `items` list does not mean that they would pass. */
   readonly unchecked: readonly { readonly topic: Topic; readonly text: string }[]
 }
 
-interface Check {
+interface AttentionCheck {
   readonly topic: Topic
   readonly subject: string
-  readonly find: (source: Source) => AsyncIterable<Finding>
+  readonly find: (api: ApiReader) => AsyncIterable<CheckFinding>
 }
 
-const CHECKS: readonly Check[] = [
+const CHECKS: readonly AttentionCheck[] = [
   { topic: 'service', subject: 'services', find: checkServices },
   { topic: 'rollout', subject: 'rollouts', find: checkRollouts },
   { topic: 'token', subject: 'tokens', find: checkTokens },
@@ -35,8 +39,8 @@ const CHECKS: readonly Check[] = [
 
 /** Never rejects. */
 export async function findAttention(get: Get, nowMs = Date.now()): Promise<Attention> {
-  const source = new Source(get, AbortSignal.timeout(TIMEOUT_MS), nowMs)
-  const results = await Promise.all(CHECKS.map((check) => run(check, source)))
+  const api = new ApiReader(get, AbortSignal.timeout(TIMEOUT_MS), nowMs)
+  const results = await Promise.all(CHECKS.map((check) => runCheck(check, api)))
   return {
     items: results.flatMap(({ items }) => items).sort(bySeverity),
     omitted: results.reduce((sum, { omitted }) => sum + omitted, 0),
@@ -44,16 +48,16 @@ export async function findAttention(get: Get, nowMs = Date.now()): Promise<Atten
   }
 }
 
-async function run({ topic, subject, find }: Check, source: Source): Promise<Attention> {
-  const items: Item[] = []
+async function runCheck({ topic, subject, find }: AttentionCheck, api: ApiReader): Promise<Attention> {
+  const items: AttentionItem[] = []
   const unchecked: string[] = []
   try {
-    for await (const finding of find(source)) {
+    for await (const finding of find(api)) {
       if ('unchecked' in finding) unchecked.push(finding.unchecked)
       else items.push(finding)
     }
   } catch (error) {
-    // Any error: clients write the records that checks read, and a malformed one must not take the members' status with it.
+    // Catch any error: clients write the records that checks read, and a malformed record must not break the status report of the members.
     unchecked.push(`${subject} (${error instanceof ReadError ? error.message : 'the answer was not understood'})`)
   }
   return {
@@ -63,6 +67,6 @@ async function run({ topic, subject, find }: Check, source: Source): Promise<Att
   }
 }
 
-function bySeverity(one: Item, other: Item): number {
+function bySeverity(one: AttentionItem, other: AttentionItem): number {
   return Number(other.severity === 'critical') - Number(one.severity === 'critical')
 }

@@ -1,6 +1,6 @@
-/** Which rollout groups a user may read, who may not list them all. */
+/** Finds the rollout groups that a user may read, for users who may not list all groups. */
 
-/** The groups that the patterns of some roles name one by one. */
+/** The groups that these role patterns name explicitly. */
 export function groupsNamedIn(patterns: readonly string[]): readonly string[] {
   return [...new Set(patterns.flatMap((pattern) => /^\/_rollouts\/([^/*]+)\/\*$/.exec(pattern)?.[1] ?? []))]
 }

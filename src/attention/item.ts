@@ -1,42 +1,45 @@
-/** One thing that needs attention, and the words that all checks share. */
+/** The type of an item on the attention list, and text helpers that all checks share. */
 
 export type Topic = 'service' | 'rollout' | 'token' | 'cluster'
 
-export interface Step {
+export interface SuggestedStep {
   readonly text: string
   /** The words of a command line, not yet quoted for a shell. */
   readonly command: readonly string[]
 }
 
-export interface Item {
+export interface AttentionItem {
   readonly topic: Topic
   /** The service, the group or the token's id. For the cluster it is `ca` or `backup`. */
   readonly name: string
   readonly severity: 'critical' | 'warning'
   readonly text: string
-  readonly steps: readonly Step[]
+  readonly steps: readonly SuggestedStep[]
 }
 
-/** What a check yields: an item, or a phrase for what it could not look at. */
-export type Finding = Item | { readonly unchecked: string }
+/** A check yields either an item or a description of something that it could not check. */
+export type CheckFinding = AttentionItem | { readonly unchecked: string }
 
 export const MINUTE_MS = 60_000
 export const HOUR_MS = 60 * MINUTE_MS
 
-/** @param command What follows `muster`. @param name Its argument. Others choose it, so it must never be taken for an option. */
-export function step(text: string, command: string, name?: string, ...options: readonly string[]): Step {
+/**
+ * @param command The words after `muster`. @param name The command's argument. Users choose such names, so it must never be parsed as an
+ * option.
+ */
+export function step(text: string, command: string, name?: string, ...options: readonly string[]): SuggestedStep {
   const rest = name === undefined ? [] : name.startsWith('-') ? [...options, '--', name] : [name, ...options]
   return { text, command: ['muster', ...command.split(' '), ...rest] }
 }
 
-export function counted(count: number, noun: string): string {
+export function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 /** A rough duration, such as "3 hours". */
-export function spanText(ms: number): string {
+export function formatRoughDuration(ms: number): string {
   const hours = Math.round(ms / HOUR_MS)
-  if (hours >= 48) return counted(Math.round(hours / 24), 'day')
-  if (hours >= 2) return counted(hours, 'hour')
-  return ms < MINUTE_MS ? 'less than a minute' : counted(Math.round(ms / MINUTE_MS), 'minute')
+  if (hours >= 48) return pluralize(Math.round(hours / 24), 'day')
+  if (hours >= 2) return pluralize(hours, 'hour')
+  return ms < MINUTE_MS ? 'less than a minute' : pluralize(Math.round(ms / MINUTE_MS), 'minute')
 }

@@ -1,53 +1,56 @@
-/** Services that are down, drained, failing in part or crashing. It works from the member's counts, and lists instances only when some fail. */
+/**
+ * Finds services that are down, drained, degraded or crashing. It uses the counts in the member's metrics, and lists instances only if some
+ * are failing.
+ */
 import { metaDirectory, serviceDirectory } from '../catalog/layouts/services.ts'
-import { counted, type Finding, HOUR_MS, type Item, spanText, step } from './item.ts'
-import { addressChanges, type Change, isLoss, lastingLosses, recordChanges, SERVICES } from './losses.ts'
-import { ReadError, type Source } from './source.ts'
+import { type ApiReader, ReadError } from './api-reader.ts'
+import { type AttentionItem, type CheckFinding, formatRoughDuration, HOUR_MS, pluralize, step } from './item.ts'
+import { addressChanges, type InstanceChange, isLoss, recordChanges, SERVICES, unrecoveredLosses } from './losses.ts'
 
-/** A listing of checks is not asked for if the counts show that it has more. */
+/** The list of health checks is not requested if the counts show that it has more entries than this. */
 const CHECKS_MAX = 5000
-/** Services whose records are looked up in the history. The rest is unchecked. */
+/** The most services whose records are searched in the history. The rest are reported as unchecked. */
 export const SEARCHES_MAX = 100
-/** No further search begins after this, since each may read the member's whole history. */
+/** No new search starts after this much time, because each search may read the member's whole history. */
 const SEARCHING_MS_MAX = 1000
-/** So many crashes in an hour are reported even while all instances are up. */
+/** This many crashes in an hour are reported even while all instances are up. */
 const CRASH_LOOP_MIN = 3
 
-interface Service {
+interface ServiceCounts {
   readonly name: string
   readonly serving: number
   readonly critical: number
   readonly draining: number
-  /** Other services are in its directory, as `shop/db` is in that of `shop`. */
+  /** Other services are nested in this service's directory, as `shop/db` is in `shop`. */
   readonly hasOthersBelow: boolean
 }
 
-/** What is used of a check in Consul's API. */
+/** The fields of a Consul health check that are used here. */
 type CheckJson = Readonly<Record<'ServiceName' | 'ServiceID' | 'Output' | 'Type', string>>
 
-export async function* checkServices(source: Source): AsyncGenerator<Finding> {
-  const services = await readCounts(source)
-  yield* unlisted(source, services)
-  const [reasons, held] = await Promise.all([readReasons(source, services), readHeld(source, services)])
+export async function* checkServices(api: ApiReader): AsyncGenerator<CheckFinding> {
+  const services = await readCounts(api)
+  yield* checkUnlisted(api, services)
+  const [reasons, held] = await Promise.all([readReasons(api, services), readUnconfirmed(api, services)])
   if (held === undefined) yield { unchecked: "which services have stopped renewing (the members' logs name them)" }
-  const others: Service[] = []
+  const others: ServiceCounts[] = []
   for (const service of services) {
     const { name, serving, critical, draining } = service
     const unconfirmed = held?.get(name)?.length ?? 0
-    if (unconfirmed > 0) yield silent(name, unconfirmed)
-    else if (critical > 0 || (serving === 0 && draining > 0)) yield failing(service, reasons.get(name))
+    if (unconfirmed > 0) yield unconfirmedItem(name, unconfirmed)
+    else if (critical > 0 || (serving === 0 && draining > 0)) yield failingItem(service, reasons.get(name))
     else others.push(service)
   }
   try {
-    yield* checkLosses(source, others)
+    yield* checkLosses(api, others)
   } catch (error) {
     if (!(error instanceof ReadError)) throw error
     yield { unchecked: `past crashes and expiries (${error.message})` }
   }
 }
 
-export async function readCounts(source: Source): Promise<readonly Service[]> {
-  const byName = Map.groupBy(await source.metric('muster_service_instances'), ({ labels }) => labels['service'] ?? '')
+export async function readCounts(api: ApiReader): Promise<readonly ServiceCounts[]> {
+  const byName = Map.groupBy(await api.metric('muster_service_instances'), ({ labels }) => labels['service'] ?? '')
   const names = [...byName.keys()].sort()
   const nested = names.filter((name) => name.includes('/'))
   return names.map((name) => {
@@ -63,40 +66,43 @@ export async function readCounts(source: Source): Promise<readonly Service[]> {
   })
 }
 
-async function* unlisted(source: Source, listed: readonly Service[]): AsyncGenerator<Finding> {
-  const totals = await source.metric('muster_services')
+async function* checkUnlisted(api: ApiReader, listed: readonly ServiceCounts[]): AsyncGenerator<CheckFinding> {
+  const totals = await api.metric('muster_services')
   if (totals.length === 0) throw new ReadError(404)
   const count = totals.reduce((sum, { value }) => sum + value, 0) - listed.length
   const allDown = totals.find(({ labels }) => labels['state'] === 'down')?.value ?? 0
   const down = allDown - listed.filter(({ serving }) => serving === 0).length
   if (count > 0)
-    yield { unchecked: `${counted(count, 'service')} that the member's metrics do not name for you (${down} down)` }
+    yield { unchecked: `${pluralize(count, 'service')} that the member's metrics do not name for you (${down} down)` }
 }
 
-/** The reason of one critical instance for each service. An item is still right without it. */
-async function readReasons(source: Source, services: readonly Service[]): Promise<ReadonlyMap<string, string>> {
+/** For each service, the failure reason of one critical instance. The reason is optional, so read errors are ignored. */
+async function readReasons(api: ApiReader, services: readonly ServiceCounts[]): Promise<ReadonlyMap<string, string>> {
   const count = services.reduce((sum, { critical, draining }) => sum + critical + draining, 0)
   if (count === 0 || count > CHECKS_MAX) return new Map()
-  const checks = await source.json<readonly CheckJson[]>('/v1/health/state/critical').catch(() => undefined)
+  const checks = await api.json<readonly CheckJson[]>('/v1/health/state/critical').catch(() => undefined)
   const failed = checks?.filter(({ Type, Output }) => Type !== 'maintenance' && Output !== '')
   return new Map(failed?.map((check) => [check.ServiceName, `${check.ServiceID}: ${check.Output}`]))
 }
 
-/** Unconfirmed instances by service, since the members' alarm names only what guests may read. Undefined: they could not be read. */
-async function readHeld(
-  source: Source,
-  services: readonly Service[],
+/**
+ * Unconfirmed instances by service, or undefined if they could not be read. The members' alarm is not enough, since it names only services
+ * that guests may read.
+ */
+async function readUnconfirmed(
+  api: ApiReader,
+  services: readonly ServiceCounts[],
 ): Promise<ReadonlyMap<string, readonly CheckJson[]> | undefined> {
-  const [unconfirmed] = await source.metric('muster_instances_unconfirmed')
+  const [unconfirmed] = await api.metric('muster_instances_unconfirmed')
   if (!unconfirmed?.value) return new Map()
   if (services.reduce((sum, { serving }) => sum + serving, 0) > CHECKS_MAX) return undefined
-  const checks = await source.json<readonly CheckJson[]>('/v1/health/state/passing').catch(() => undefined)
+  const checks = await api.json<readonly CheckJson[]>('/v1/health/state/passing').catch(() => undefined)
   const held = checks?.filter(({ Output }) => Output.startsWith('unconfirmed:'))
   return held && Map.groupBy(held, ({ ServiceName }) => ServiceName)
 }
 
-function silent(name: string, count: number): Item {
-  const text = `Service ${name} may be down: ${counted(count, 'instance')} stopped renewing, and members keep ${count === 1 ? 'it' : 'them'} listed`
+function unconfirmedItem(name: string, count: number): AttentionItem {
+  const text = `Service ${name} may be down: ${pluralize(count, 'instance')} stopped renewing, and members keep ${count === 1 ? 'it' : 'them'} listed`
   const steps = [
     step('See which, and check their agents', 'discover', name, '--all'),
     step('If they are dead', 'expire', name),
@@ -104,63 +110,63 @@ function silent(name: string, count: number): Item {
   return { topic: 'service', name, severity: 'critical', text, steps }
 }
 
-function failing({ name, serving, critical, draining }: Service, reason: string | undefined): Item {
+function failingItem({ name, serving, critical, draining }: ServiceCounts, reason: string | undefined): AttentionItem {
   const steps = [step('See which fail, and read their logs', 'discover', name, '--all')]
   const item = { topic: 'service', name, severity: serving === 0 ? 'critical' : 'warning', steps } as const
   if (critical === 0) {
-    // With several instances, the command needs to be told which.
+    // With several instances, `undrain` needs an instance id.
     const next =
       draining === 1
         ? step('Put it back', 'undrain', name)
         : step('Choose one for muster undrain', 'discover', name, '--all')
     return { ...item, steps: [next], text: `Service ${name} gets no traffic: every instance is drained` }
   }
-  const share = `${critical} of ${counted(serving + critical + draining, 'instance')} ${critical === 1 ? 'is' : 'are'} critical`
-  const text = `Service ${name} is ${serving === 0 ? 'down' : 'degraded'}: ${share}`
+  const criticalSummary = `${critical} of ${pluralize(serving + critical + draining, 'instance')} ${critical === 1 ? 'is' : 'are'} critical`
+  const text = `Service ${name} is ${serving === 0 ? 'down' : 'degraded'}: ${criticalSummary}`
   return { ...item, text: reason === undefined ? text : `${text}. ${reason}` }
 }
 
-async function* checkLosses(source: Source, services: readonly Service[]): AsyncGenerator<Finding> {
+async function* checkLosses(api: ApiReader, services: readonly ServiceCounts[]): AsyncGenerator<CheckFinding> {
   if (services.length === 0) return
-  const { nowMs } = source
-  const addresses = await addressChanges(source)
+  const { nowMs } = api
+  const addresses = await addressChanges(api)
   const suspects = services
     .map((service) => {
       const changes = addresses.get(service.name) ?? []
-      const leftMs = changes.find(({ kind }) => kind !== 'written')?.atMs || 0
-      // Searches go first to services that have just emptied, and last to those that have long been empty.
-      const rank = nowMs - leftMs >= HOUR_MS ? 2 : Math.sign(service.serving)
-      return { ...service, changes, leftMs, rank }
+      const lastRemovalMs = changes.find(({ kind }) => kind !== 'written')?.atMs || 0
+      // Search services that just became empty first, and services that have long been empty last.
+      const rank = nowMs - lastRemovalMs >= HOUR_MS ? 2 : Math.sign(service.serving)
+      return { ...service, changes, leftMs: lastRemovalMs, rank }
     })
-    .filter(({ serving, leftMs }) => serving === 0 || nowMs - leftMs < HOUR_MS)
+    .filter(({ serving, leftMs: lastRemovalMs }) => serving === 0 || nowMs - lastRemovalMs < HOUR_MS)
     .sort((one, other) => one.rank - other.rank || other.leftMs - one.leftMs)
-  const unclear: Service[] = []
+  const undecided: ServiceCounts[] = []
   for (const suspect of suspects) {
-    const item = lossIn(suspect, suspect.changes, nowMs)
-    if (item === undefined) unclear.push(suspect)
+    const item = lossItem(suspect, suspect.changes, nowMs)
+    if (item === undefined) undecided.push(suspect)
     else yield item
   }
-  yield* searchRecords(source, unclear)
+  yield* searchRecords(api, undecided)
 }
 
-/** An agent deletes the address after a crash as after a clean stop. Only the record tells them apart. */
-async function* searchRecords(source: Source, services: readonly Service[]): AsyncGenerator<Finding> {
+/** An agent deletes the address both after a crash and after a clean stop. Only the instance record distinguishes the two. */
+async function* searchRecords(api: ApiReader, services: readonly ServiceCounts[]): AsyncGenerator<CheckFinding> {
   const endMs = performance.now() + SEARCHING_MS_MAX
   for (const [done, service] of services.entries()) {
     if (done === SEARCHES_MAX || performance.now() > endMs) {
-      yield { unchecked: `past crashes of ${counted(services.length - done, 'service')} (too many to look up)` }
+      yield { unchecked: `past crashes of ${pluralize(services.length - done, 'service')} (too many to look up)` }
       return
     }
-    const item = lossIn(service, await recordChanges(source, service.name), source.nowMs)
+    const item = lossItem(service, await recordChanges(api, service.name), api.nowMs)
     if (item !== undefined) yield item
   }
 }
 
-function lossIn(
-  { name, serving, hasOthersBelow }: Service,
-  changes: readonly Change[],
+function lossItem(
+  { name, serving, hasOthersBelow }: ServiceCounts,
+  changes: readonly InstanceChange[],
   nowMs: number,
-): Item | undefined {
+): AttentionItem | undefined {
   if (serving === 0) {
     const [last] = changes
     if (last === undefined || !isLoss(last)) return undefined
@@ -171,7 +177,7 @@ function lossIn(
     const text = `Service ${name} is down: no instance is left. ${lossText(last, nowMs)}`
     return { topic: 'service', name, severity: 'critical', text, steps }
   }
-  const warning = (what: string, last: Change): Item => {
+  const warning = (what: string, last: InstanceChange): AttentionItem => {
     const text = `Service ${name} ${what} in the last hour. ${lossText(last, nowMs)}`
     const steps = [step("Read that instance's log, and see what runs now", 'discover', name, '--all')]
     return { topic: 'service', name, severity: 'warning', text, steps }
@@ -180,11 +186,11 @@ function lossIn(
   const crashes = recent.filter(({ kind }) => kind === 'crashed')
   if (crashes[0] && crashes.length >= CRASH_LOOP_MIN)
     return warning(`has crashed at least ${crashes.length} times`, crashes[0])
-  const lost = lastingLosses(recent)
-  return lost[0] && warning(`has lost ${counted(lost.length, 'instance')}`, lost[0])
+  const lost = unrecoveredLosses(recent)
+  return lost[0] && warning(`has lost ${pluralize(lost.length, 'instance')}`, lost[0])
 }
 
-function lossText({ id, kind, atMs, reason }: Change, nowMs: number): string {
+function lossText({ id, kind, atMs, reason }: InstanceChange, nowMs: number): string {
   const why = reason ?? 'its agent was killed, or cannot reach the cluster or log in'
-  return `${id} ${kind} ${spanText(nowMs - atMs)} ago: ${why}`
+  return `${id} ${kind} ${formatRoughDuration(nowMs - atMs)} ago: ${why}`
 }

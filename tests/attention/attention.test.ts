@@ -1,9 +1,9 @@
 /** What counts as needing attention, against one member. `console/attention.test.ts` has the tool and the browser. */
 import { beforeEach, expect, test } from 'vitest'
+import type { Get } from '../../src/attention/api-reader.ts'
 import { findAttention, ITEMS_MAX } from '../../src/attention/attention.ts'
 import { HOUR_MS, step } from '../../src/attention/item.ts'
 import { SEARCHES_MAX } from '../../src/attention/services.ts'
-import type { Get } from '../../src/attention/source.ts'
 import { DAY_MS } from '../../src/platform/expiry.ts'
 import { clusterOfFile } from '../support/cluster.ts'
 import { patientClientOf } from '../support/odd-server.ts'

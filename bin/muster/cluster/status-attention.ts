@@ -1,6 +1,6 @@
 /** The list "Needs attention" of `muster status`: which member is asked for it, and its text. */
 import { type Attention, findAttention } from '../../../src/attention/attention.ts'
-import type { Item } from '../../../src/attention/item.ts'
+import type { AttentionItem } from '../../../src/attention/item.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
@@ -56,7 +56,7 @@ function stepForMembers({ members }: ClusterReport): readonly string[] {
   ]
 }
 
-function linesOf({ severity, text, steps }: Item): readonly string[] {
+function linesOf({ severity, text, steps }: AttentionItem): readonly string[] {
   const head = wrapped(`${severity}: ${printable(text)}`)
   return [
     '',

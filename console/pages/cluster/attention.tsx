@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { type Attention, findAttention } from '../../../src/attention/attention.ts'
-import type { Item } from '../../../src/attention/item.ts'
+import type { AttentionItem } from '../../../src/attention/item.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { ApiError, type Cluster, loginOf, open } from '../../api/http.ts'
@@ -41,7 +41,7 @@ export function AttentionList({ areMembersWell }: { readonly areMembersWell: boo
   )
 }
 
-function Entry({ item: { topic, name, severity, text, steps } }: { readonly item: Item }) {
+function Entry({ item: { topic, name, severity, text, steps } }: { readonly item: AttentionItem }) {
   const tone = severity === 'critical' ? 'bad' : 'look'
   return (
     <article class={`notice ${tone}`}>

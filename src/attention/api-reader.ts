@@ -1,11 +1,11 @@
-/** How the checks read a member's public API. The tool and the console each bring their own HTTP client. */
+/** Reads a member's public API for the attention checks. The CLI and the console each supply their own HTTP client. */
 import type { TokenJson } from '../api.ts'
 
-/** Sends a GET. Rejects only if no answer comes. @param target Path and query, with a leading slash. */
+/** Sends a GET. Rejects only if there is no response. @param target Path and query, with a leading slash. */
 export type Get = (target: string, signal: AbortSignal) => Promise<{ readonly status: number; readonly text: string }>
 
-/** The answer of `/muster/v1/user`. */
-interface UserJson {
+/** The response of `/muster/v1/user`. */
+interface CurrentUserJson {
   readonly enabled: boolean
   readonly token?: TokenJson
   readonly roles?: readonly {
@@ -14,21 +14,21 @@ interface UserJson {
   }[]
 }
 
-interface Login {
-  /** It is root's, or authentication is disabled. */
-  readonly seesAll: boolean
+interface LoginInfo {
+  /** The user has the root role, or authentication is disabled. */
+  readonly canReadAll: boolean
   readonly token?: TokenJson | undefined
   readonly readPatterns: readonly string[]
 }
 
-interface Sample {
+interface MetricSample {
   readonly labels: Readonly<Record<string, string>>
   readonly value: number
 }
 
-/** A read has failed. The message says why, in a few words. */
+/** A failed read. The message gives the reason in a few words. */
 export class ReadError extends Error {
-  /** Of HTTP; 0: no answer came. */
+  /** The HTTP status, or 0 if there was no response. */
   readonly status: number
 
   constructor(status: number) {
@@ -44,12 +44,12 @@ const REASONS: Readonly<Record<number, string>> = {
   404: 'this server does not report them',
 }
 
-export class Source {
+export class ApiReader {
   readonly nowMs: number
   readonly #get: Get
   readonly #signal: AbortSignal
   #metrics: Promise<string> | undefined
-  #login: Promise<Login | undefined> | undefined
+  #login: Promise<LoginInfo | undefined> | undefined
 
   constructor(get: Get, signal: AbortSignal, nowMs: number) {
     this.#get = get
@@ -57,7 +57,7 @@ export class Source {
     this.nowMs = nowMs
   }
 
-  /** @param absent Statuses that are no failure. The result is then undefined. @throws ReadError */
+  /** @param absent Statuses for which the result is undefined instead of an error. @throws ReadError */
   async json<T>(target: string, ...absent: readonly number[]): Promise<T | undefined> {
     try {
       return JSON.parse(await this.#text(target))
@@ -67,17 +67,17 @@ export class Source {
     }
   }
 
-  /** Undefined: a guest. */
-  login(): Promise<Login | undefined> {
-    this.#login ??= this.json<UserJson>('/muster/v1/user', 401).then((user) => user && loginOf(user))
+  /** The current login, or undefined for a guest. */
+  login(): Promise<LoginInfo | undefined> {
+    this.#login ??= this.json<CurrentUserJson>('/muster/v1/user', 401).then((user) => user && loginOf(user))
     return this.#login
   }
 
   /** All series of one metric. */
-  async metric(name: string): Promise<readonly Sample[]> {
+  async metric(name: string): Promise<readonly MetricSample[]> {
     this.#metrics ??= this.#text('/metrics')
     const lines = (await this.#metrics).matchAll(new RegExp(`^${name}(?:\\{([^\\n]*)\\})? (\\S+)$`, 'gm'))
-    return Array.from(lines, ([, labels = '', value]) => ({ labels: labelsIn(labels), value: Number(value) }))
+    return Array.from(lines, ([, labels = '', value]) => ({ labels: parseLabels(labels), value: Number(value) }))
   }
 
   async #text(target: string): Promise<string> {
@@ -87,12 +87,12 @@ export class Source {
   }
 }
 
-function loginOf({ enabled, token, roles = [] }: UserJson): Login {
+function loginOf({ enabled, token, roles = [] }: CurrentUserJson): LoginInfo {
   const readPatterns = roles.flatMap(({ permissions }) => permissions.kv.read ?? [])
-  return { seesAll: !enabled || roles.some(({ role }) => role === 'root'), token, readPatterns }
+  return { canReadAll: !enabled || roles.some(({ role }) => role === 'root'), token, readPatterns }
 }
 
-function labelsIn(text: string): Sample['labels'] {
+function parseLabels(text: string): MetricSample['labels'] {
   const unescaped = (value = ''): string => value.replace(/\\(.)/g, (_, char) => (char === 'n' ? '\n' : char))
   const pairs = text.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)
   return Object.fromEntries(Array.from(pairs, ([, name, value]) => [name, unescaped(value)]))
