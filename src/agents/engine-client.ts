@@ -1,9 +1,9 @@
-/** Requests to Docker or Podman, each on a connection of its own. */
+/** Sends requests to Docker or Podman, each on a new connection. */
 
 import { Client } from 'undici'
 import type { EngineTarget } from './engine-target.ts'
 
-const ANSWER_BYTES_MAX = 64 * 1024 * 1024
+const RESPONSE_BYTES_MAX = 64 * 1024 * 1024
 
 export interface EngineRequest {
   readonly method: 'GET' | 'POST'
@@ -12,11 +12,11 @@ export interface EngineRequest {
   readonly signal?: AbortSignal
 }
 
-export async function askEngine(
+export async function requestEngine(
   { origin, options }: EngineTarget,
   { timeoutMs, ...request }: EngineRequest,
 ): Promise<{ readonly status: number; readonly text: string }> {
-  const bounds = { headersTimeout: timeoutMs, bodyTimeout: timeoutMs, maxResponseSize: ANSWER_BYTES_MAX }
+  const bounds = { headersTimeout: timeoutMs, bodyTimeout: timeoutMs, maxResponseSize: RESPONSE_BYTES_MAX }
   const client = new Client(origin, { ...options, ...bounds })
   try {
     const { statusCode, body } = await client.request(request)

@@ -1,8 +1,8 @@
-/** The log of an agent, as a port: the command gives it pino's, and a program may give its own. */
+/** The logging interface of an agent. The CLI passes a pino logger, and a program may pass its own. */
 import type { Log } from '../platform/logger.ts'
 
-/** Where an agent tells what it does. As pino's loggers. */
+/** A subset of pino's logger interface. */
 export type AgentLog = Omit<Log, 'error'>
 
-/** Tells nobody. */
+/** A logger that discards everything. */
 export const SILENT: AgentLog = { debug() {}, info() {}, warn() {} }

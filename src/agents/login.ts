@@ -1,12 +1,15 @@
-/** Who an agent reads the store as. That decides who may see its files, and whether a cache is its own. */
+/**
+ * Identifies the login with which an agent reads the store. The login determines who may read the agent's files, and whether a cache
+ * belongs to the agent.
+ */
 import { createHash } from 'node:crypto'
 import { resolve } from 'node:path'
 import type { ClientOptions } from '../client/options.ts'
 import type { ClientLogin } from '../client/transport/credentials.ts'
 
-/** A name for the login that holds no secret, and stays the same when the secret in a file is replaced. Undefined: a guest. */
+/** A name for the login that contains no secret, and stays the same when the secret in a file is replaced. Undefined if there is no login. */
 export function loginName({ auth, tls }: Pick<ClientOptions, 'auth' | 'tls'>): string | undefined {
-  // A member goes by the certificate only if a request has no other login.
+  // A member authenticates by certificate only if a request has no other credentials.
   if (auth !== undefined) return nameOf(auth)
   if (tls?.certFile !== undefined) return `file ${resolve(tls.certFile)}`
   return tls?.cert === undefined ? undefined : `certificate ${hashOf(tls.cert)}`

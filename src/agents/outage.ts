@@ -1,16 +1,16 @@
-/** An outage of the store in the log of an agent: each reason once, with what follows for the application, and its end. */
+/** Logs an outage of the store: each distinct reason once, with its effect on the application, and then the recovery. */
 import type { AgentLog } from './log.ts'
 
-/** Reasons of one outage that are named. */
+/** The most distinct reasons that are logged for one outage. */
 const REASONS_MAX = 32
 
-export class Outage {
+export class OutageLogger {
   readonly #log: AgentLog
   readonly #message: string
   readonly #field: string
   readonly #reasons = new Set<string>()
 
-  /** @param field Under which the log has the reason. */
+  /** @param field The name of the log field that holds the reason. */
   constructor(log: AgentLog, message: string, field = 'reason') {
     this.#log = log
     this.#message = message

@@ -1,8 +1,8 @@
 /**
- * The last good state of one agent on its disk (`--cache-dir`), for a start while the store is away.
+ * Saves the last good state of one agent to disk (`--cache-dir`), so that the agent can start while the store is unreachable.
  *
- * Owns: the file, that only its user can read or replace it, and when it may be used. It is replaced whole, so its entries are of one moment.
- * Leaves to others: what the entries are.
+ * Only the agent's user can read or replace the file. The file is replaced atomically, so its entries are consistent with each other. The
+ * agent defines what the entries contain.
  */
 
 import { createHash } from 'node:crypto'
@@ -16,34 +16,34 @@ import { replaceFile } from '../platform/replace-file.ts'
 import { readBytes } from '../platform/text-file.ts'
 import type { AgentLog } from './log.ts'
 
-/** For so long a start waits for the store before it uses the cache. */
-export const CACHE_PATIENCE_MS = 2_000
-/** Between two writes of the file, at least. */
-const REST_MS = 1_000
-/** A large state is written more seldom: the rest is so many times as long as encoding it took. */
-const REST_FACTOR = 50
-/** Only what passes the checksum enters the heap, and an agent has had that in its heap before. */
+/** How long a starting agent waits for the store before it uses the cache. */
+export const CACHE_FALLBACK_MS = 2_000
+/** The minimum time between two writes of the file. */
+const SAVE_INTERVAL_MS_MIN = 1_000
+/** A large state is written less often: the interval is this multiple of the time that encoding it took. */
+const SAVE_INTERVAL_FACTOR = 50
+/** Only data that passes the checksum is deserialized, and an agent has held that data in its heap before. */
 const FILE_BYTES_MAX = 512 * 1024 * 1024
 const CHECKSUM_BYTES = 4
-/** Endpoints by which the cluster is known again. The oldest is forgotten. */
+/** The most endpoints that are saved to recognize the cluster. The oldest is dropped. */
 const ENDPOINTS_MAX = 64
-/** The entry that says whose the others are. No agent has a key with a zero byte. */
+/** The key of the `CacheOrigin` entry. No agent uses a key with a zero byte. */
 const ORIGIN_KEY = '\0origin'
 
-/** Where an agent's state comes from. A cache is needed when no member answers, so the cluster's own id cannot be compared. */
+/** Identifies the source of an agent's state. The cache is needed when no member responds, so the cluster id cannot be compared. */
 export interface CacheOrigin {
-  /** Members come and go, so one in common makes it the same cluster. */
+  /** Members come and go, so one endpoint in common counts as the same cluster. */
   readonly endpoints: readonly string[]
-  /** As `loginName` gives it. */
+  /** The result of `loginName`. */
   readonly login: string | undefined
 }
 
 export interface CacheOptions {
   readonly kind: string
-  /** What tells this agent from others of its kind that share the directory. */
+  /** Distinguishes this agent from others of the same kind that share the directory. */
   readonly identity: unknown
   readonly origin: CacheOrigin
-  /** It saves the state, but gives none back. */
+  /** The state is saved, but `get` returns nothing. */
   readonly isWriteOnly?: boolean
 }
 
@@ -53,19 +53,19 @@ export class StateCache implements AsyncDisposable {
   readonly #isWriteOnly: boolean
   #entries = new Map<string, unknown>()
   #savedAt = ''
-  #isSaid = false
+  #hasLoggedUse = false
   #problem = ''
-  #restMs = REST_MS
+  #saveIntervalMs = SAVE_INTERVAL_MS_MIN
   #isChanged = false
   #saving: Promise<void> | undefined
   readonly #closing = new AbortController()
 
-  /** @throws Error when the directory is not fit for secrets. */
+  /** @throws Error if the directory is not safe for secrets. */
   constructor(directory: string, { kind, identity, origin, isWriteOnly = false }: CacheOptions, log: AgentLog) {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
     const stats = statSync(directory)
-    // A volume of a container belongs to root, and all may write there. The owner of the file is what counts.
-    if (!isOurs(stats) && stats.uid !== 0)
+    // A container volume belongs to root and is world-writable. In that case only the owner of the file is checked.
+    if (!isOwnedByUs(stats) && stats.uid !== 0)
       throw new Error(`--cache-dir ${directory} belongs to another user: give this one a directory of its own`)
     const hash = createHash('sha256').update(JSON.stringify(identity)).digest('hex').slice(0, 16)
     this.#file = join(directory, `${kind}-${hash}.cache`)
@@ -84,14 +84,14 @@ export class StateCache implements AsyncDisposable {
     return this.#isWriteOnly ? undefined : (this.#entries.get(key) as T | undefined)
   }
 
-  /** Says once that the application gets what `get` has given. */
-  used(): void {
-    if (!this.#isSaid)
+  /** Logs, once, that the application is starting with cached data. */
+  logUse(): void {
+    if (!this.#hasLoggedUse)
       this.#log.warn(
         { file: this.#file, savedAt: this.#savedAt },
         'starting from the cache, until the store can be read',
       )
-    this.#isSaid = true
+    this.#hasLoggedUse = true
   }
 
   /** @param value Plain data and maps. It is not copied before it is written. Undefined removes the entry. */
@@ -102,8 +102,11 @@ export class StateCache implements AsyncDisposable {
     this.#saving ??= this.#saveWhileChanged()
   }
 
-  /** All members may be replaced while an agent runs. Its next start is then given none of the first endpoints. */
-  answeredBy(endpoint: string): void {
+  /**
+   * Records an endpoint that has responded. All members may be replaced while an agent runs, and its next start then has none of the
+   * original endpoints.
+   */
+  addEndpoint(endpoint: string): void {
     const origin = this.#entries.get(ORIGIN_KEY) as CacheOrigin
     if (origin.endpoints.includes(endpoint)) return
     this.set(ORIGIN_KEY, { ...origin, endpoints: [...origin.endpoints, endpoint].slice(-ENDPOINTS_MAX) })
@@ -118,7 +121,7 @@ export class StateCache implements AsyncDisposable {
     const descriptor = openSync(this.#file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
     try {
       const stats = fstatSync(descriptor)
-      if (!isOurs(stats) || (stats.mode & 0o002) !== 0) throw new Error('another user could have written it')
+      if (!isOwnedByUs(stats) || (stats.mode & 0o002) !== 0) throw new Error('another user could have written it')
       const bytes = readBytes(descriptor, FILE_BYTES_MAX)
       const body = bytes.subarray(CHECKSUM_BYTES)
       if (body.length === 0 || bytes.readUInt32BE() !== crc32(body)) throw new Error('it is damaged')
@@ -143,7 +146,7 @@ export class StateCache implements AsyncDisposable {
         this.#problem = reason
         this.#isChanged = !this.#closing.signal.aborted
       }
-      await pause(this.#restMs, this.#closing.signal)
+      await pause(this.#saveIntervalMs, this.#closing.signal)
     }
     this.#saving = undefined
   }
@@ -152,7 +155,7 @@ export class StateCache implements AsyncDisposable {
     this.#isChanged = false
     const beganMs = performance.now()
     const body = serialize(this.#entries)
-    this.#restMs = Math.max(REST_MS, REST_FACTOR * (performance.now() - beganMs))
+    this.#saveIntervalMs = Math.max(SAVE_INTERVAL_MS_MIN, SAVE_INTERVAL_FACTOR * (performance.now() - beganMs))
     const checksum = Buffer.alloc(CHECKSUM_BYTES)
     checksum.writeUInt32BE(crc32(body))
     await replaceFile(this.#file, [checksum, body], { isInternal: true, draftPath: (file) => `${file}.${process.pid}` })
@@ -163,6 +166,6 @@ function isSameOrigin(saved: CacheOrigin | undefined, { endpoints, login }: Cach
   return saved !== undefined && saved.login === login && saved.endpoints.some((url) => endpoints.includes(url))
 }
 
-function isOurs({ uid }: Stats): boolean {
+function isOwnedByUs({ uid }: Stats): boolean {
   return uid === (process.geteuid?.() ?? uid)
 }

@@ -1,4 +1,4 @@
-/** What an operator asks of an agent: `/status` as JSON, `/metrics` for Prometheus, `/health` for a supervisor. */
+/** The HTTP status server of an agent: `/status` as JSON, `/metrics` for Prometheus, and `/health` for a supervisor. */
 
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -8,7 +8,7 @@ import { declineUpgrade, resumeAfterOffers } from '../platform/upgrade-offers.ts
 const CONNECTIONS_MAX = 64
 const REQUEST_MS_MAX = 5_000
 
-/** A value, or several with their labels. A name that ends in `_total` is a counter. */
+/** A metric with one value, or several values with labels. A name that ends in `_total` is a counter. */
 export type Metric = readonly [
   name: string,
   help: string,
@@ -16,9 +16,9 @@ export type Metric = readonly [
 ]
 
 export interface StatusPages {
-  /** JSON. */
+  /** Returns JSON text. */
   status(): string
-  /** Missing: there is no `/health`. */
+  /** If omitted, `/health` is not served. */
   health?(): { readonly isHealthy: boolean; readonly json: string }
   readonly metricsPrefix: string
   metrics(): readonly Metric[]
@@ -29,11 +29,11 @@ export interface StatusServer {
   close(): Promise<void>
 }
 
-/** Rejects when the address cannot be had. */
+/** Rejects if the address cannot be bound. */
 export async function serveStatus({ host, port }: HostPort, pages: StatusPages): Promise<StatusServer> {
-  // Most agents serve no status, and start faster without it.
+  // Imported lazily: most agents serve no status, and start faster without it.
   const prometheus = await import('prom-client')
-  const answerTo = async (path: string | undefined): Promise<readonly [number, string, string]> => {
+  const responseFor = async (path: string | undefined): Promise<readonly [number, string, string]> => {
     if (path === '/status') return [200, 'application/json', pages.status()]
     if (path === '/metrics') return [200, 'text/plain; version=0.0.4', await metricsText(prometheus, pages)]
     const health = path === '/health' ? pages.health?.() : undefined
@@ -43,7 +43,7 @@ export async function serveStatus({ host, port }: HostPort, pages: StatusPages):
   const server = createServer(
     { requestTimeout: REQUEST_MS_MAX, headersTimeout: REQUEST_MS_MAX, shouldUpgradeCallback: declineUpgrade },
     ({ url }, response) => {
-      answerTo(url?.split('?', 1)[0]).then(
+      responseFor(url?.split('?', 1)[0]).then(
         ([status, type, text]) =>
           response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(text) }).end(text),
         (error: unknown) => response.writeHead(500).end(`${error}\n`),
@@ -52,7 +52,7 @@ export async function serveStatus({ host, port }: HostPort, pages: StatusPages):
   )
   server.on('connection', resumeAfterOffers)
   server.maxConnections = CONNECTIONS_MAX
-  // The listener stays: a later error is a connection that could not be accepted, and must not end the process.
+  // The error listener stays attached: a later error is a connection that could not be accepted, and must not end the process.
   await new Promise<void>((done, failed) => server.on('error', failed).listen({ host, port }, done))
   return {
     port: (server.address() as AddressInfo).port,

@@ -1,42 +1,40 @@
 /**
- * Whether the store answers.
- *
- * Owns: what the client's hooks say of it, and saying so when it changes.
+ * Uses the client's hooks to track whether the store is reachable, and logs when that changes.
  */
 
 import { ApiError } from '../client/errors.ts'
 import type { ClientHooks } from '../client/options.ts'
 import { staleError } from '../client/transport/failures.ts'
 import type { AgentLog } from './log.ts'
-import { Outage } from './outage.ts'
+import { OutageLogger } from './outage.ts'
 import type { StateCache } from './state-cache.ts'
 
 export class StoreHealth {
-  readonly #outage: Outage
-  readonly #denied: string
+  readonly #outage: OutageLogger
+  readonly #deniedMessage: string
   readonly #cache: StateCache | undefined
   #reachable: boolean | undefined
   #sinceMs = Date.now()
   #error: string | undefined
-  /** For the client. */
+  /** Pass these to the client. */
   readonly hooks: ClientHooks = {
     request: ({ status, target, endpoint, stale }) => {
-      // The list of members needs no login, and says nothing of keys.
+      // Listing members needs no login, so it does not show that keys can be read.
       if (status === 0 || status >= 500 || status === 401 || target.startsWith('/v2/members')) return
-      this.#cache?.answeredBy(endpoint)
-      if (stale === true) this.#turn(staleError(endpoint))
-      else this.#turn(undefined)
+      this.#cache?.addEndpoint(endpoint)
+      if (stale === true) this.#update(staleError(endpoint))
+      else this.#update(undefined)
     },
-    retry: ({ error }) => this.#turn(error),
+    retry: ({ error }) => this.#update(error),
   }
 
-  constructor(log: AgentLog, cache?: StateCache, next = 'everything stays as it is') {
+  constructor(log: AgentLog, cache?: StateCache, consequence = 'everything stays as it is') {
     this.#cache = cache
-    this.#outage = new Outage(log, `the store does not answer: ${next}`, 'error')
-    this.#denied = `the store denies access (check the token or password): ${next}`
+    this.#outage = new OutageLogger(log, `the store does not answer: ${consequence}`, 'error')
+    this.#deniedMessage = `the store denies access (check the token or password): ${consequence}`
   }
 
-  /** Undefined: it was not asked yet. Times in milliseconds since 1970. */
+  /** `reachable` is undefined before the first request. `sinceMs` is in milliseconds since 1970. */
   get state(): {
     readonly reachable: boolean | undefined
     readonly sinceMs: number
@@ -45,11 +43,11 @@ export class StoreHealth {
     return { reachable: this.#reachable, sinceMs: this.#sinceMs, error: this.#error }
   }
 
-  #turn(error: Error | undefined): void {
+  #update(error: Error | undefined): void {
     const reachable = error === undefined
     this.#error = error?.message
     if (error === undefined) this.#outage.end()
-    else if (error instanceof ApiError && error.status === 401) this.#outage.failed(error.message, this.#denied)
+    else if (error instanceof ApiError && error.status === 401) this.#outage.failed(error.message, this.#deniedMessage)
     else this.#outage.failed(error.message)
     if (this.#reachable === reachable) return
     this.#reachable = reachable

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:https'
 import { createSecureContext } from 'node:tls'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { askEngine } from '../../src/agents/engine-client.ts'
+import { requestEngine } from '../../src/agents/engine-client.ts'
 import { engineTarget } from '../../src/agents/engine-target.ts'
 import { checkHttp } from '../../src/agents/register/checks/http-check.ts'
 import { fetchListing } from '../../src/peer/listing.ts'
@@ -27,7 +27,7 @@ const CALLERS = {
   'a command': (url) => shortClientOf([url], oneAttempt).get('/a'),
   'a member, at the peer port': (url) => fetchListing(url, side, 30_000),
   'a health check': (url) => checkHttp({ kind: 'http', url, ca }, AbortSignal.timeout(30_000)),
-  registrator: (url) => askEngine(engineTarget(url, { ca }), { method: 'GET', path: '/', timeoutMs: 30_000 }),
+  registrator: (url) => requestEngine(engineTarget(url, { ca }), { method: 'GET', path: '/', timeoutMs: 30_000 }),
   'muster healthcheck': (url) =>
     startChild(NODE, [MUSTER, 'healthcheck', '--url', url], { env: { [VARIABLE]: '0' } }).exited,
   'a proxy': (url) => {

@@ -5,7 +5,7 @@
  */
 
 import { existsSync } from 'node:fs'
-import { DOCKER_SOCKET, engineTlsFor } from '../../../src/agents/engine-target.ts'
+import { DOCKER_SOCKET, engineTlsFromEnv } from '../../../src/agents/engine-target.ts'
 import { Engine } from '../../../src/agents/registrator/engine.ts'
 import { variable } from '../cli/endpoints.ts'
 
@@ -23,5 +23,5 @@ export function engineOf({ docker, podman }: EngineFlags): Engine {
   if (podman !== undefined) return new Engine(podman === true ? PODMAN_SOCKET : podman)
   const found = DOCKER_SOCKETS.find((path) => existsSync(path)) ?? DOCKER_SOCKETS[0]
   const target = docker ?? variable('DOCKER_HOST') ?? found
-  return new Engine(target, engineTlsFor(target, process.env))
+  return new Engine(target, engineTlsFromEnv(target, process.env))
 }

@@ -12,7 +12,7 @@ import type { Keys } from '../../client/keys/keys.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'
-import { CACHE_PATIENCE_MS } from '../state-cache.ts'
+import { CACHE_FALLBACK_MS } from '../state-cache.ts'
 import { Listener } from './listener.ts'
 import type { ListenerSettings, ServingSettings } from './settings.ts'
 
@@ -69,9 +69,9 @@ export class Ambassador {
     const { cache } = this.#parts
     const cached = cache?.get<InstanceList>(listener.settings.service)
     if (cached === undefined) return
-    await pause(CACHE_PATIENCE_MS, this.#over.signal)
+    await pause(CACHE_FALLBACK_MS, this.#over.signal)
     if (listener.list !== undefined || this.#over.signal.aborted) return
-    cache?.used()
+    cache?.logUse()
     listener.replace({ ...cached, stale: true })
   }
 

@@ -17,7 +17,7 @@ import { pause } from '../../platform/backoff.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'
-import { CACHE_PATIENCE_MS } from '../state-cache.ts'
+import { CACHE_FALLBACK_MS } from '../state-cache.ts'
 import { isDenied } from './errors.ts'
 
 /** How long a refusal stands before the store is asked again. Milliseconds. */
@@ -55,10 +55,10 @@ export class Subtree extends FollowedDirectory {
   }
 
   async #startFrom(cache: StateCache, signal: AbortSignal, onChange: SubtreeOptions['onChange']): Promise<void> {
-    await pause(CACHE_PATIENCE_MS, signal)
+    await pause(CACHE_FALLBACK_MS, signal)
     const cached = cache.get<{ readonly top: Folder; readonly index: number }>(this.path)
     if (this.isKnown || cached === undefined || signal.aborted) return
-    cache.used()
+    cache.logUse()
     this.top = cached.top
     this.highestIndex = cached.index
     this.isKnown = true

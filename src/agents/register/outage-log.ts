@@ -6,7 +6,7 @@
 
 import { ApiError } from '../../client/errors.ts'
 import type { AgentLog } from '../log.ts'
-import { Outage } from '../outage.ts'
+import { OutageLogger } from '../outage.ts'
 
 /** An outage is over when nothing has failed for so long: while one server hangs and others answer, both happen at once. Milliseconds. */
 const QUIET_MS = 2_000
@@ -22,12 +22,12 @@ export function isRefusal(error: unknown): error is ApiError {
 export class OutageLog {
   readonly #log: AgentLog
   readonly #refused = new Set<string>()
-  readonly #outage: Outage
+  readonly #outage: OutageLogger
   #failedAtMs = 0
 
   constructor(log: AgentLog) {
     this.#log = log
-    this.#outage = new Outage(log, `the store is unreachable: retrying. ${EXPIRY}`)
+    this.#outage = new OutageLogger(log, `the store is unreachable: retrying. ${EXPIRY}`)
   }
 
   /** A request failed. A refusal is an answer; which key it is about is told by `keyRefused`. */

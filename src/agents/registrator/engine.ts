@@ -8,7 +8,7 @@
 import { Client, type Dispatcher } from 'undici'
 import { RegisterError } from '../../catalog/errors.ts'
 import { messageOf } from '../../platform/coded-error.ts'
-import { askEngine } from '../engine-client.ts'
+import { requestEngine } from '../engine-client.ts'
 import type { EngineTarget, EngineTls } from '../engine-target.ts'
 import { engineTarget } from '../engine-target.ts'
 import type { Container, EngineEvent } from './container.ts'
@@ -115,7 +115,7 @@ export class Engine {
   /** Whoever does not tell its version, such as a proxy that lets little through, is asked without one. */
   async #askVersion(signal: AbortSignal): Promise<string> {
     try {
-      const { status, text } = await askEngine(this.#at, {
+      const { status, text } = await requestEngine(this.#at, {
         method: 'GET',
         path: '/version',
         timeoutMs: VERSION_MS_MAX,
@@ -132,7 +132,7 @@ export class Engine {
   async #ask<T>(path: string, take: (said: unknown) => T, signal: AbortSignal): Promise<T> {
     try {
       this.#version ??= await this.#askVersion(signal)
-      const { status, text } = await askEngine(this.#at, {
+      const { status, text } = await requestEngine(this.#at, {
         method: 'GET',
         path: `${this.#version}${path}`,
         timeoutMs: ANSWER_MS_MAX,

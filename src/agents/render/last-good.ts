@@ -9,7 +9,7 @@ import { isForbidden } from '../../client/errors.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'
-import { CACHE_PATIENCE_MS } from '../state-cache.ts'
+import { CACHE_FALLBACK_MS } from '../state-cache.ts'
 import type { Snapshot } from './feed.ts'
 import { type Keys, snapshotsOf } from './keys.ts'
 
@@ -43,7 +43,7 @@ export class LastGood {
     const timer = setTimeout(() => {
       this.#isPatient = false
       if (!this.#answered.has(nameOf(reader, paths))) look()
-    }, CACHE_PATIENCE_MS)
+    }, CACHE_FALLBACK_MS)
     return () => clearTimeout(timer)
   }
 
@@ -64,7 +64,7 @@ export class LastGood {
     }
     this.#standingIn.add(name)
     if (now === undefined) {
-      this.#cache?.used()
+      this.#cache?.logUse()
       return cached
     }
     this.#answered.add(name)

@@ -6,8 +6,8 @@
 
 import { messageOf } from '../../platform/coded-error.ts'
 import { readBytesAsync } from '../../platform/text-file.ts'
-import { askEngine } from '../engine-client.ts'
-import { DOCKER_SOCKET, engineTarget, engineTlsFor } from '../engine-target.ts'
+import { requestEngine } from '../engine-client.ts'
+import { DOCKER_SOCKET, engineTarget, engineTlsFromEnv } from '../engine-target.ts'
 import { RenderError } from './errors.ts'
 import type { ReloadRule } from './resource.ts'
 import { runCommand } from './shell.ts'
@@ -88,8 +88,8 @@ const ENGINE_SHOWN_CHARS_MAX = 1_000
 async function signalContainer(env: NodeJS.ProcessEnv, container: string, signal: NodeJS.Signals): Promise<void> {
   const host = env['DOCKER_HOST'] || DOCKER_SOCKET
   const path = `/containers/${encodeURIComponent(container)}/kill?signal=${signal}`
-  const target = engineTarget(host, engineTlsFor(host, env))
-  const { status, text } = await askEngine(target, { method: 'POST', path, timeoutMs: ENGINE_TIMEOUT_MS })
+  const target = engineTarget(host, engineTlsFromEnv(host, env))
+  const { status, text } = await requestEngine(target, { method: 'POST', path, timeoutMs: ENGINE_TIMEOUT_MS })
   if (status >= 300)
     throw new Error(`the container engine answered ${status}: ${text.slice(0, ENGINE_SHOWN_CHARS_MAX).trim()}`)
 }

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:https'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { engineTarget, engineTlsIn } from '../../../src/agents/engine-target.ts'
+import { engineTarget, readEngineTls } from '../../../src/agents/engine-target.ts'
 import { Engine } from '../../../src/agents/registrator/engine.ts'
 import { eventOf } from '../../../src/agents/registrator/engine-json.ts'
 import { versionPath } from '../../../src/agents/registrator/version.ts'
@@ -73,7 +73,7 @@ test('an engine behind TLS is asked with the certificates of a folder', async ()
     server.listen(0, '127.0.0.1', () => done((server.address() as { readonly port: number }).port))
   })
   onTestFinished(() => void server.close())
-  const { containers } = await new Engine(`tcp://127.0.0.1:${port}`, engineTlsIn(folder)).list(never)
+  const { containers } = await new Engine(`tcp://127.0.0.1:${port}`, readEngineTls(folder)).list(never)
   expect([...containers.keys()]).toEqual(['a'])
   await expect(new Engine(`https://127.0.0.1:${port}`).list(never)).rejects.toMatchObject({
     code: 'MUSTER_REGISTER_ENGINE',
@@ -82,7 +82,7 @@ test('an engine behind TLS is asked with the certificates of a folder', async ()
 
 test('a folder without certificates is told by its name', async () => {
   const folder = await scratchDir()
-  expect(() => engineTlsIn(folder)).toThrow(
+  expect(() => readEngineTls(folder)).toThrow(
     `"${folder}" has no ca.pem or cert.pem: set DOCKER_CERT_PATH to their folder`,
   )
 })
