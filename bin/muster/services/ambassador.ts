@@ -7,7 +7,7 @@
 import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { Ambassador } from '../../../src/agents/ambassador/ambassador.ts'
-import { type Balance, parseListen, parseListeners, settleServing } from '../../../src/agents/ambassador/settings.ts'
+import { type Balance, parseListen, parseListeners, resolveServing } from '../../../src/agents/ambassador/settings.ts'
 import { serveAmbassadorStatus } from '../../../src/agents/ambassador/status-pages.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import type { StatusServer } from '../../../src/agents/status-server.ts'
@@ -105,7 +105,7 @@ async function serve(names: readonly string[], flags: AmbassadorFlags, log: Agen
   // A name alone is one listener, at --listen; more of them would need more addresses.
   const [only = ''] = names
   const listeners = parseListeners(listen === undefined ? names : names.length === 1 ? [`${only}=${listen}`] : [], look)
-  const serving = settleServing({
+  const serving = resolveServing({
     balance: flags.balance,
     connectMs: flags.connectTimeout,
     waitMs: flags.wait,
@@ -117,7 +117,7 @@ async function serve(names: readonly string[], flags: AmbassadorFlags, log: Agen
   await using cache = cacheOf(flags, 'ambassador', [listeners.map(({ service }) => service), look], log, connection)
   const { hooks } = new StoreHealth(log, cache, 'the last known instances stay in use, and this keeps trying')
   await using client = new MusterClient({ ...connection, logger: log, hooks })
-  const ambassador = new Ambassador(listeners, { client, look, serving, log, cache })
+  const ambassador = new Ambassador(listeners, { client, lookup: look, serving, log, cache })
   const told = Promise.withResolvers<void>()
   let isTold = false
   const stop = (): void => {

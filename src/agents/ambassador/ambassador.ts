@@ -1,8 +1,5 @@
 /**
- * Several listeners in one process.
- *
- * Owns: opening them, feeding each with its service's lists for ever, their end. Leaves to others: one listener (`listener.ts`), finding
- * instances (`catalog/discover.ts`).
+ * Runs several ambassador listeners in one process: opens them, keeps the instance list of each up to date, and shuts them down.
  */
 
 import type { InstanceList } from '../../catalog/discover.ts'
@@ -16,12 +13,12 @@ import { CACHE_FALLBACK_MS } from '../state-cache.ts'
 import { Listener } from './listener.ts'
 import type { ListenerSettings, ServingSettings } from './settings.ts'
 
-/** The longest pause before a service is looked for again whose looking up failed. Milliseconds. */
-const PAUSE_MS_MAX = 30_000
+/** The longest backoff before a failed service lookup is retried. */
+const BACKOFF_MS_MAX = 30_000
 
 export interface AmbassadorParts {
   readonly client: Keys
-  readonly look: LookOptions
+  readonly lookup: LookOptions
   readonly serving: ServingSettings
   readonly log: AgentLog
   readonly cache?: StateCache | undefined
@@ -30,8 +27,8 @@ export interface AmbassadorParts {
 export class Ambassador {
   readonly listeners: readonly Listener[]
   readonly #parts: AmbassadorParts
-  readonly #over = new AbortController()
-  readonly #feeds: Promise<void>[] = []
+  readonly #shutdown = new AbortController()
+  readonly #tasks: Promise<void>[] = []
 
   constructor(listeners: readonly ListenerSettings[], parts: AmbassadorParts) {
     this.#parts = parts
@@ -39,8 +36,8 @@ export class Ambassador {
   }
 
   /**
-   * Opens all listeners and begins to look for instances; connections that come before the store was read wait.
-   * @throws AmbassadorError `MUSTER_AMBASSADOR_LISTEN`; then none is open.
+   * Opens all listeners and starts discovering instances. Connections that arrive before the first list has been read wait for it.
+   * @throws AmbassadorError `MUSTER_AMBASSADOR_LISTEN`. In that case no listener stays open.
    */
   async open(): Promise<void> {
     try {
@@ -49,18 +46,19 @@ export class Ambassador {
       await this.close(0)
       throw error
     }
-    for (const listener of this.listeners) this.#feeds.push(this.#feed(listener), this.#startFromCache(listener))
+    for (const listener of this.listeners)
+      this.#tasks.push(this.#followService(listener), this.#startFromCache(listener))
   }
 
-  /** Accepts no more; resolves when all connections are over, at the latest after so many milliseconds. */
+  /** Stops accepting connections. Resolves when all connections have ended, or after `graceMs` at the latest. */
   async close(graceMs: number): Promise<void> {
     await Promise.all(this.listeners.map((listener) => listener.close(graceMs)))
-    // Until then lists matter: instances leave while others drain.
-    this.#over.abort()
-    await Promise.all(this.#feeds)
+    // Discovery runs until now, because instances can leave the list while connections are still open.
+    this.#shutdown.abort()
+    await Promise.all(this.#tasks)
   }
 
-  /** Breaks all connections; `close` then resolves soon. */
+  /** Resets all connections, so that a pending `close` resolves soon. */
   reset(): void {
     for (const listener of this.listeners) listener.reset()
   }
@@ -69,20 +67,20 @@ export class Ambassador {
     const { cache } = this.#parts
     const cached = cache?.get<InstanceList>(listener.settings.service)
     if (cached === undefined) return
-    await pause(CACHE_FALLBACK_MS, this.#over.signal)
-    if (listener.list !== undefined || this.#over.signal.aborted) return
+    await pause(CACHE_FALLBACK_MS, this.#shutdown.signal)
+    if (listener.list !== undefined || this.#shutdown.signal.aborted) return
     cache?.logUse()
     listener.replace({ ...cached, stale: true })
   }
 
-  async #feed(listener: Listener): Promise<void> {
-    const { signal } = this.#over
-    const { client, look, log, cache } = this.#parts
+  async #followService(listener: Listener): Promise<void> {
+    const { signal } = this.#shutdown
+    const { client, lookup, log, cache } = this.#parts
     const { service } = listener.settings
     for (let failures = 1; !signal.aborted; failures += 1) {
       try {
-        for await (const list of discover(client, service, { ...look, healthyOnly: true, signal })) {
-          if (list.stale !== (listener.list?.stale ?? false)) say(log, service, list.stale)
+        for await (const list of discover(client, service, { ...lookup, healthyOnly: true, signal })) {
+          if (list.stale !== (listener.list?.stale ?? false)) logStaleChange(log, service, list.stale)
           listener.replace(list)
           if (!list.stale) cache?.set(service, list)
           failures = 1
@@ -92,12 +90,12 @@ export class Ambassador {
         log.warn({ err: error, service }, 'cannot look for instances: using the last known ones')
         if (listener.list !== undefined) listener.list = { ...listener.list, stale: true }
       }
-      await pause(backoffMs(failures, PAUSE_MS_MAX), signal)
+      await pause(backoffMs(failures, BACKOFF_MS_MAX), signal)
     }
   }
 }
 
-function say(log: AgentLog, service: string, isStale: boolean): void {
+function logStaleChange(log: AgentLog, service: string, isStale: boolean): void {
   if (isStale) log.warn({ service }, 'no server answers: using the last known instances')
   else log.info({ service }, 'a server answers again')
 }

@@ -1,8 +1,8 @@
 /**
- * One service's fixed address: connections come in here and go on to instances.
+ * Listens on the fixed address of one service and forwards each connection to an instance.
  *
- * Owns: the listening socket, finding somebody for each connection, waiting when there is nobody, drains, its counts and its end. Leaves to
- * others: who is next (`pool.ts`), bytes (`relay.ts`), where lists come from (`ambassador.ts`).
+ * It retries other instances, waits while none is available, and drains instances that have left the list. `pool.ts` picks the instance and
+ * `relay.ts` copies the bytes. A "consumer" is a client of the service.
  */
 
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
@@ -10,21 +10,21 @@ import type { InstanceList } from '../../catalog/discover.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
 import { type Backend, Pool } from './pool.ts'
-import { breakOff, connectTo, Relay } from './relay.ts'
+import { connectTo, Relay, resetSocket } from './relay.ts'
 import { AmbassadorError, type ListenerSettings, type ServingSettings } from './settings.ts'
 
-/** What a listener has done. Numbers since it was opened. */
+/** Counters of a listener since it was opened. */
 export interface ListenerCounts {
   accepted: number
-  /** Closed at once: there were too many. */
+  /** Connections closed at once because the connection limit was reached. */
   refused: number
-  /** Reset because no instance took them in time. */
+  /** Connections reset because no instance accepted them in time. */
   abandoned: number
-  /** Attempts that went to another instance. */
+  /** Connection attempts that were retried on another instance. */
   retried: number
-  /** Cut because their instance had left the list for too long. */
+  /** Connections reset because their instance had left the list and its drain time ran out. */
   cut: number
-  /** Bytes of connections that are over, from consumers and to them. */
+  /** Bytes sent by consumers (up) and to consumers (down), counted when a connection ends. */
   bytesUp: number
   bytesDown: number
 }
@@ -49,9 +49,9 @@ export class Listener {
   readonly #consumers = new Set<Socket>()
   readonly #relays = new Map<Relay, Backend>()
   readonly #drains = new Map<Backend, NodeJS.Timeout>()
-  /** Connections that wait for somebody to take them. */
+  /** Wake-up callbacks of connections that are waiting for an available instance. */
   readonly #waiting = new Set<() => void>()
-  #emptied: (() => void) | undefined
+  #onLastClose: (() => void) | undefined
 
   constructor(settings: ListenerSettings, serving: ServingSettings, log: AgentLog) {
     this.settings = settings
@@ -66,7 +66,7 @@ export class Listener {
     })
   }
 
-  /** Listens. @throws AmbassadorError `MUSTER_AMBASSADOR_LISTEN` */
+  /** Starts listening. @throws AmbassadorError `MUSTER_AMBASSADOR_LISTEN` */
   async open(): Promise<void> {
     const { host, port } = this.settings.listen
     try {
@@ -83,12 +83,12 @@ export class Listener {
     )
   }
 
-  /** Where it listens. */
+  /** The bound address. */
   get address(): AddressInfo {
     return this.#server.address() as AddressInfo
   }
 
-  /** Connections that are open. */
+  /** The number of open connections. */
   get connections(): number {
     return this.#consumers.size
   }
@@ -97,7 +97,7 @@ export class Listener {
     return this.#waiting.size
   }
 
-  /** Takes another list: new instances are used at once, and those that are not in it any more drain. */
+  /** Replaces the instance list. New instances are used at once, and removed ones start to drain. */
   replace(list: InstanceList): void {
     this.list = list
     this.pool.replace(list.instances)
@@ -111,49 +111,49 @@ export class Listener {
       if (backend.isListed || this.#drains.has(backend)) continue
       this.#drains.set(
         backend,
-        setTimeout(() => this.#cut(backend), this.#serving.drainMs),
+        setTimeout(() => this.#resetConnectionsTo(backend), this.#serving.drainMs),
       )
     }
-    this.#wake()
+    this.#wakeWaiters()
   }
 
-  /** Accepts no more, and resolves when all connections are over; those that are left after so many milliseconds are reset. */
+  /** Stops accepting connections, and resolves when all have ended. Connections still open after `graceMs` are reset. */
   async close(graceMs: number): Promise<void> {
     const closed = new Promise<void>((done) => this.#server.close(() => done()))
     const timer = setTimeout(() => this.reset(), graceMs)
-    await Promise.all([closed, this.#empty()])
+    await Promise.all([closed, this.#untilNoConnections()])
     clearTimeout(timer)
     for (const drain of this.#drains.values()) clearTimeout(drain)
     this.#drains.clear()
   }
 
-  /** Breaks all connections. */
+  /** Resets all connections. */
   reset(): void {
     for (const relay of this.#relays.keys()) relay.reset()
-    for (const consumer of this.#consumers) breakOff(consumer)
+    for (const consumer of this.#consumers) resetSocket(consumer)
   }
 
   #accept(consumer: Socket): void {
     this.counts.accepted += 1
     this.#consumers.add(consumer)
-    const gone = new AbortController()
+    const consumerClosed = new AbortController()
     consumer.on('error', () => {})
     consumer.once('close', () => {
       this.#consumers.delete(consumer)
-      gone.abort(new Error('the consumer is gone'))
-      if (this.#consumers.size === 0) this.#emptied?.()
+      consumerClosed.abort(new Error('the consumer is gone'))
+      if (this.#consumers.size === 0) this.#onLastClose?.()
     })
-    void this.#serve(consumer, gone.signal)
+    void this.#serve(consumer, consumerClosed.signal)
   }
 
-  async #serve(consumer: Socket, gone: AbortSignal): Promise<void> {
+  async #serve(consumer: Socket, consumerClosed: AbortSignal): Promise<void> {
     const deadlineMs = performance.now() + this.#serving.waitMs
     const tried = new Set<Backend>()
-    while (!gone.aborted) {
+    while (!consumerClosed.aborted) {
       const backend = this.pool.choose(performance.now(), tried, this.#serving.connectMs)
       if (backend === undefined) {
-        if (!(await this.#waitForSomebody(deadlineMs, gone))) {
-          this.#abandon(consumer, gone)
+        if (!(await this.#waitForBackend(deadlineMs, consumerClosed))) {
+          this.#abandon(consumer, consumerClosed)
           return
         }
         tried.clear()
@@ -162,86 +162,86 @@ export class Listener {
       if (tried.size > 0) this.counts.retried += 1
       tried.add(backend)
       try {
-        if (await this.#relay(consumer, backend, gone)) return
+        if (await this.#relay(consumer, backend, consumerClosed)) return
       } finally {
         this.pool.release(backend)
       }
     }
   }
 
-  /** True: the connection is over. False: the instance did not take it, and another may. */
-  async #relay(consumer: Socket, backend: Backend, gone: AbortSignal): Promise<boolean> {
+  /** Returns true when the connection has ended, or false if the instance did not accept it and another can be tried. */
+  async #relay(consumer: Socket, backend: Backend, consumerClosed: AbortSignal): Promise<boolean> {
     const failuresBefore = backend.failuresInRow
     let instance: Socket
     try {
-      instance = await connectTo(backend.instance, this.#serving.connectMs, gone)
+      instance = await connectTo(backend.instance, this.#serving.connectMs, consumerClosed)
     } catch (error) {
-      if (!gone.aborted) this.#failed(backend, failuresBefore, error)
-      return gone.aborted
+      if (!consumerClosed.aborted) this.#onConnectFailure(backend, failuresBefore, error)
+      return consumerClosed.aborted
     }
-    this.pool.took(backend)
+    this.pool.recordSuccess(backend)
     const relay = new Relay(consumer, instance)
     this.#relays.set(relay, backend)
     const end = await relay.ended
     this.#relays.delete(relay)
-    const { up, down } = relay.carried
+    const { up, down } = relay.byteCounts
     this.counts.bytesUp += up
     this.counts.bytesDown += down
     if (end.kind === 'closed') return true
-    this.#failed(backend, failuresBefore, end.error)
+    this.#onConnectFailure(backend, failuresBefore, end.error)
     return false
   }
 
-  #failed(backend: Backend, before: number, error: unknown): void {
-    if (before === 0) {
+  #onConnectFailure(backend: Backend, failuresBefore: number, error: unknown): void {
+    if (failuresBefore === 0) {
       const { service } = this.settings
       this.#log.warn({ service, id: backend.id, address: backend.address, err: error }, 'cannot connect to an instance')
     }
-    this.pool.failed(backend, performance.now(), before)
+    this.pool.recordFailure(backend, performance.now(), failuresBefore)
   }
 
-  #abandon(consumer: Socket, gone: AbortSignal): void {
-    if (gone.aborted) return
+  #abandon(consumer: Socket, consumerClosed: AbortSignal): void {
+    if (consumerClosed.aborted) return
     this.counts.abandoned += 1
-    breakOff(consumer)
+    resetSocket(consumer)
   }
 
-  /** Until the list changes or a rest ends. False: time is up. */
-  async #waitForSomebody(deadlineMs: number, gone: AbortSignal): Promise<boolean> {
+  /** Waits until the list changes or a backoff ends. Returns false if the deadline has passed or the consumer is gone. */
+  async #waitForBackend(deadlineMs: number, consumerClosed: AbortSignal): Promise<boolean> {
     const nowMs = performance.now()
-    if (nowMs >= deadlineMs || gone.aborted) return false
-    const untilMs = Math.min(deadlineMs, Math.max(this.pool.wakesAtMs ?? deadlineMs, nowMs + 1))
+    if (nowMs >= deadlineMs || consumerClosed.aborted) return false
+    const untilMs = Math.min(deadlineMs, Math.max(this.pool.nextRetryAtMs ?? deadlineMs, nowMs + 1))
     await new Promise<void>((done) => {
       const wake = (): void => {
         clearTimeout(timer)
         this.#waiting.delete(wake)
-        gone.removeEventListener('abort', wake)
+        consumerClosed.removeEventListener('abort', wake)
         done()
       }
       const timer = setTimeout(wake, untilMs - nowMs)
       this.#waiting.add(wake)
-      gone.addEventListener('abort', wake, { once: true })
+      consumerClosed.addEventListener('abort', wake, { once: true })
     })
     return true
   }
 
-  #wake(): void {
+  #wakeWaiters(): void {
     for (const wake of [...this.#waiting]) wake()
   }
 
-  #cut(backend: Backend): void {
-    for (const [relay, its] of this.#relays) {
-      if (its !== backend) continue
+  #resetConnectionsTo(backend: Backend): void {
+    for (const [relay, relayBackend] of this.#relays) {
+      if (relayBackend !== backend) continue
       this.counts.cut += 1
       relay.reset()
     }
     this.#drains.delete(backend)
   }
 
-  #empty(): Promise<void> {
+  #untilNoConnections(): Promise<void> {
     if (this.#consumers.size === 0) return Promise.resolve()
     return new Promise((done) => {
-      this.#emptied = done
+      this.#onLastClose = done
     })
   }
 }

@@ -1,8 +1,7 @@
 /**
- * The instances of a service as those to whom connections go, and which is next.
+ * The load balancer of one service: picks the instance for the next connection, and backs off from instances that fail.
  *
- * Owns: choosing, resting after failures, what becomes of an instance that leaves the list. Time comes from the caller. Leaves
- * to others: connecting (`listener.ts`).
+ * It does no I/O, and the caller passes in the time. `listener.ts` makes the connections.
  */
 import assert from 'node:assert'
 import { formatAddress } from '../../catalog/names.ts'
@@ -10,45 +9,45 @@ import type { ServiceInstance } from '../../catalog/record.ts'
 import { backoffMs } from '../../platform/backoff.ts'
 import type { Balance } from './settings.ts'
 
-/** One instance at one address. The same object for as long as it is listed or has connections. */
+/** One instance at one address. The object is kept for as long as the instance is listed or has connections. */
 export interface Backend {
   readonly id: string
   readonly address: string
   instance: ServiceInstance
-  /** New connections may go to it. */
+  /** The instance is in the current list, so it can get new connections. */
   isListed: boolean
-  /** Connections that it has, those being made included. */
+  /** Open connections, including those that are still connecting. */
   active: number
-  /** Connections that it ever took. */
+  /** Total connections accepted. */
   taken: number
-  /** Failures ever, and in a row. */
+  /** Total failures. */
   failed: number
   failuresInRow: number
-  /** Until then it is passed over. */
-  restUntilMs: number
-  /** Of the round robin: who has the most is next. */
+  /** The backend is skipped until this time. */
+  backoffUntilMs: number
+  /** The current weight in smooth weighted round robin. The backend with the highest value is next. */
   credit: number
-  /** Number of the choice that last fell on it. */
+  /** The sequence number of the last `choose` call that picked this backend. */
   chosenAt: number
 }
 
 export class Pool {
   readonly #balance: Balance
-  readonly #restMsMax: number
+  readonly #backoffMsMax: number
   readonly #backends = new Map<string, Backend>()
   #choices = 0
 
-  constructor(balance: Balance, restMsMax: number) {
+  constructor(balance: Balance, backoffMsMax: number) {
     this.#balance = balance
-    this.#restMsMax = restMsMax
+    this.#backoffMsMax = backoffMsMax
   }
 
-  /** Those who are listed, and those who are not but have connections. */
+  /** The listed backends, and unlisted ones that still have connections. */
   get backends(): Iterable<Backend> {
     return this.#backends.values()
   }
 
-  /** Takes another list. An instance at another address is another backend. UDP and weight 0 get no connections. */
+  /** Replaces the instance list. A changed address makes a new backend. UDP instances and those with weight 0 are skipped. */
   replace(instances: readonly ServiceInstance[]): void {
     for (const backend of this.#backends.values()) backend.isListed = false
     for (const instance of instances) {
@@ -64,64 +63,65 @@ export class Pool {
     }
     const total = instances.reduce((sum, { weight }) => sum + weight, 0)
     for (const backend of this.#backends.values()) {
-      // What was earned or paid beside a huge weight would decide all turns long after that is gone.
+      // Clamp the credit. Otherwise credit built up next to a huge weight would skew the rotation long after that weight is gone.
       backend.credit = Math.max(-total, Math.min(total, backend.credit))
-      this.#forget(backend)
+      this.#removeIfUnused(backend)
     }
   }
 
   /**
-   * Whoever gets the next connection; counts it. Undefined: all that are listed were tried.
-   * @param tried is passed over.
+   * Picks the backend for the next connection and counts it as active. Returns undefined if all listed backends were tried.
+   * @param tried Backends to skip.
    */
   choose(nowMs: number, tried: ReadonlySet<Backend>, probeMs: number): Backend | undefined {
-    const open = [...this.#backends.values()].filter((backend) => backend.isListed && !tried.has(backend))
-    const awake = open.filter(({ restUntilMs }) => restUntilMs <= nowMs)
-    const chosen = awake.length > 0 ? this.#next(firstPriority(awake)) : soonest(open)
+    const untried = [...this.#backends.values()].filter((backend) => backend.isListed && !tried.has(backend))
+    const available = untried.filter(({ backoffUntilMs }) => backoffUntilMs <= nowMs)
+    const chosen = available.length > 0 ? this.#next(withLowestPriorityNumber(available)) : earliestRetry(untried)
     if (chosen === undefined) return undefined
     this.#choices += 1
     chosen.chosenAt = this.#choices
     chosen.active += 1
-    // Whoever has failed is asked by one connection at a time.
-    if (chosen.failuresInRow > 0) chosen.restUntilMs = Math.max(chosen.restUntilMs, nowMs + probeMs)
+    // A backend that has failed is probed by one connection at a time.
+    if (chosen.failuresInRow > 0) chosen.backoffUntilMs = Math.max(chosen.backoffUntilMs, nowMs + probeMs)
     return chosen
   }
 
-  /** When the next of those who rest may be asked; undefined: nobody rests. */
-  get wakesAtMs(): number | undefined {
-    return soonest([...this.#backends.values()].filter(({ isListed }) => isListed))?.restUntilMs
+  /** The earliest end of a backoff among the listed backends, which may be in the past. Undefined if none is listed. */
+  get nextRetryAtMs(): number | undefined {
+    return earliestRetry([...this.#backends.values()].filter(({ isListed }) => isListed))?.backoffUntilMs
   }
 
-  /** It took the connection. */
-  took(backend: Backend): void {
+  /** Records that the backend accepted a connection. */
+  recordSuccess(backend: Backend): void {
     backend.taken += 1
     backend.failuresInRow = 0
-    backend.restUntilMs = 0
+    backend.backoffUntilMs = 0
   }
 
   /**
-   * It did not take a connection, or broke it before anything was sent.
-   * @param before failures in a row when it was chosen: a connection that came to nothing was no success.
+   * Records that the backend did not accept a connection, or broke it before any byte was sent.
+   * @param failuresBefore Its consecutive failures when it was chosen. A connection that broke before any byte was sent must not reset
+   * them.
    */
-  failed(backend: Backend, nowMs: number, before: number): void {
+  recordFailure(backend: Backend, nowMs: number, failuresBefore: number): void {
     backend.failed += 1
-    backend.failuresInRow = Math.max(before, backend.failuresInRow) + 1
-    backend.restUntilMs = nowMs + backoffMs(backend.failuresInRow, this.#restMsMax)
+    backend.failuresInRow = Math.max(failuresBefore, backend.failuresInRow) + 1
+    backend.backoffUntilMs = nowMs + backoffMs(backend.failuresInRow, this.#backoffMsMax)
   }
 
-  /** A connection of it is over. */
+  /** Records that a connection to the backend has ended. */
   release(backend: Backend): void {
     assert(backend.active > 0, 'a connection ended twice')
     backend.active -= 1
-    this.#forget(backend)
+    this.#removeIfUnused(backend)
   }
 
-  #forget(backend: Backend): void {
+  #removeIfUnused(backend: Backend): void {
     if (!backend.isListed && backend.active === 0) this.#backends.delete(`${backend.id} ${backend.address}`)
   }
 
   #next(candidates: readonly Backend[]): Backend | undefined {
-    return this.#balance === 'least' ? leastOf(candidates) : inTurn(candidates)
+    return this.#balance === 'least' ? leastConnections(candidates) : weightedRoundRobin(candidates)
   }
 }
 
@@ -135,26 +135,26 @@ function newBackend(instance: ServiceInstance, address: string): Backend {
     taken: 0,
     failed: 0,
     failuresInRow: 0,
-    restUntilMs: 0,
+    backoffUntilMs: 0,
     credit: 0,
     chosenAt: 0,
   }
 }
 
-function firstPriority(backends: readonly Backend[]): readonly Backend[] {
+function withLowestPriorityNumber(backends: readonly Backend[]): readonly Backend[] {
   const first = backends.reduce((least, { instance }) => Math.min(least, instance.priority), Number.POSITIVE_INFINITY)
   return backends.filter(({ instance }) => instance.priority === first)
 }
 
-function soonest(backends: readonly Backend[]): Backend | undefined {
+function earliestRetry(backends: readonly Backend[]): Backend | undefined {
   return backends.reduce<Backend | undefined>(
-    (best, each) => (best === undefined || each.restUntilMs < best.restUntilMs ? each : best),
+    (best, each) => (best === undefined || each.backoffUntilMs < best.backoffUntilMs ? each : best),
     undefined,
   )
 }
 
-/** Round robin with weights: everybody earns its weight, and whoever is chosen pays what all have earned. */
-function inTurn(candidates: readonly Backend[]): Backend | undefined {
+/** Smooth weighted round robin: each candidate's credit grows by its weight, and the total weight is subtracted from the winner's. */
+function weightedRoundRobin(candidates: readonly Backend[]): Backend | undefined {
   let total = 0
   let best: Backend | undefined
   for (const candidate of candidates) {
@@ -166,7 +166,7 @@ function inTurn(candidates: readonly Backend[]): Backend | undefined {
   return best
 }
 
-function leastOf(candidates: readonly Backend[]): Backend | undefined {
+function leastConnections(candidates: readonly Backend[]): Backend | undefined {
   const load = ({ active, instance }: Backend): number => active / instance.weight
   return candidates.reduce<Backend | undefined>((best, each) => {
     if (best === undefined) return each

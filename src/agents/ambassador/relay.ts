@@ -1,19 +1,18 @@
 /**
- * One connection of a consumer, joined to one of an instance.
+ * Connects to an instance and pipes a consumer's connection to it in both directions, with backpressure.
  *
- * Owns: making the second one, bytes both ways with each side's pace, ends and resets passed on as they are. Leaves to others: which
- * instance (`listener.ts`).
+ * Half-closes and resets are passed on unchanged.
  */
 
 import { connect, type Socket } from 'node:net'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import { dnsCache } from '../../platform/dns-cache.ts'
 
-/** Peers that are gone without a word are noticed. Milliseconds. */
+/** The TCP keep-alive delay, which detects peers that vanish without closing the connection. */
 const KEEP_ALIVE_MS = 30_000
 
-/** Connects. @throws what connecting throws; an Error when it takes too long; the signal's reason. */
-export function connectTo({ host, port }: ServiceInstance, msMax: number, signal: AbortSignal): Promise<Socket> {
+/** Connects to an instance. @throws the connection error, an Error on timeout, or the signal's reason. */
+export function connectTo({ host, port }: ServiceInstance, timeoutMs: number, signal: AbortSignal): Promise<Socket> {
   return new Promise((done, failed) => {
     const socket = connect({ host, port, lookup: dnsCache.lookupInstance, allowHalfOpen: true, noDelay: true })
     const end = (): void => {
@@ -28,7 +27,7 @@ export function connectTo({ host, port }: ServiceInstance, msMax: number, signal
       failed(error)
     }
     const abort = (): void => fail(signal.reason as Error)
-    const timer = setTimeout(() => fail(new Error(`no connection to ${host}:${port} in ${msMax} ms`)), msMax)
+    const timer = setTimeout(() => fail(new Error(`no connection to ${host}:${port} in ${timeoutMs} ms`)), timeoutMs)
     signal.addEventListener('abort', abort, { once: true })
     socket.once('error', fail)
     socket.once('connect', () => {
@@ -40,9 +39,9 @@ export function connectTo({ host, port }: ServiceInstance, msMax: number, signal
   })
 }
 
-/** Resets a connection, so that the other side does not take what it got for everything. */
-export function breakOff(socket: Socket): void {
-  // While a shutdown is under way the system refuses a reset, and Node.js then never closes the socket. All was written by then.
+/** Resets a connection, so that the peer does not mistake truncated data for complete data. */
+export function resetSocket(socket: Socket): void {
+  // During a socket shutdown the OS refuses a reset, and Node.js then never closes the socket. All data has been written by then.
   const isShuttingDown = socket.writableEnded && socket.writableLength === 0 && !socket.writableFinished
   if (isShuttingDown) socket.destroy()
   else socket.resetAndDestroy()
@@ -50,13 +49,13 @@ export function breakOff(socket: Socket): void {
 
 /** How a relay ended. */
 export type RelayEnd =
-  /** The instance broke it before a byte went either way: the consumer's connection is as it was. */
+  /** The instance broke the connection before any byte was sent either way. The consumer's connection is still usable. */
   | { readonly kind: 'untouched'; readonly error: Error }
   /** Both sides are closed. */
   | { readonly kind: 'closed' }
 
-/** Bytes that went from the consumer to the instance, and back. */
-export interface Carried {
+/** Bytes from the consumer to the instance (`up`), and back (`down`). */
+export interface ByteCounts {
   readonly up: number
   readonly down: number
 }
@@ -68,48 +67,48 @@ export class Relay {
   readonly #instance: Socket
   readonly #end: (end: RelayEnd) => void
   readonly #listeners: readonly [Socket, string, (error: Error) => void][]
-  #open = 2
+  #openSockets = 2
 
-  /** @param consumer paused; its errors are heard by somebody at all times. */
+  /** @param consumer A paused socket. The caller must keep an error listener on it at all times. */
   constructor(consumer: Socket, instance: Socket) {
     this.#consumer = consumer
     this.#instance = instance
     const { promise, resolve } = Promise.withResolvers<RelayEnd>()
     this.ended = promise
     this.#end = resolve
-    const closed = (): void => this.#closed()
+    const closed = (): void => this.#onClose()
     this.#listeners = [
-      [instance, 'error', (error) => this.#instanceFailed(error)],
-      [consumer, 'error', () => breakOff(instance)],
+      [instance, 'error', (error) => this.#onInstanceError(error)],
+      [consumer, 'error', () => resetSocket(instance)],
       [instance, 'close', closed],
       [consumer, 'close', closed],
     ]
     for (const [socket, name, listener] of this.#listeners) socket.on(name, listener)
     if (consumer.destroyed) {
       instance.destroy()
-      this.#open -= 1
+      this.#openSockets -= 1
       return
     }
     consumer.pipe(instance)
     instance.pipe(consumer)
   }
 
-  get carried(): Carried {
+  get byteCounts(): ByteCounts {
     return { up: this.#instance.bytesWritten, down: this.#instance.bytesRead }
   }
 
-  /** Breaks both sides. */
+  /** Resets both connections. */
   reset(): void {
-    breakOff(this.#instance)
-    breakOff(this.#consumer)
+    resetSocket(this.#instance)
+    resetSocket(this.#consumer)
   }
 
-  #instanceFailed(error: Error): void {
-    const { up, down } = this.carried
+  #onInstanceError(error: Error): void {
+    const { up, down } = this.byteCounts
     const untouched = up === 0 && down === 0 && !this.#consumer.destroyed
     if (!untouched) {
-      // Ended in order, a cut answer would look like a whole one.
-      breakOff(this.#consumer)
+      // With a normal close, a truncated response would look complete.
+      resetSocket(this.#consumer)
       return
     }
     for (const [socket, name, listener] of this.#listeners) socket.off(name, listener)
@@ -121,11 +120,11 @@ export class Relay {
     this.#end({ kind: 'untouched', error })
   }
 
-  #closed(): void {
-    this.#open -= 1
-    if (this.#open === 0) this.#end({ kind: 'closed' })
-    // Whoever is left alone without having been told an end is told one.
-    else if (this.#instance.destroyed && !this.#consumer.writableEnded) breakOff(this.#consumer)
-    else if (this.#consumer.destroyed && !this.#instance.writableEnded) breakOff(this.#instance)
+  #onClose(): void {
+    this.#openSockets -= 1
+    if (this.#openSockets === 0) this.#end({ kind: 'closed' })
+    // One side is gone. If the other side has not been sent a FIN, reset it.
+    else if (this.#instance.destroyed && !this.#consumer.writableEnded) resetSocket(this.#consumer)
+    else if (this.#consumer.destroyed && !this.#instance.writableEnded) resetSocket(this.#instance)
   }
 }

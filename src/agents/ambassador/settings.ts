@@ -1,16 +1,14 @@
 /**
- * How an ambassador serves: its listeners, times and bounds.
- *
- * Owns: defaults, reading `NAME=ADDR`, what is refused before anything is opened.
+ * The ambassador's settings: defaults, validation, and parsing of `NAME=ADDR` arguments.
  */
 import { type LookOptions, resolveLookup } from '../../catalog/instance-list.ts'
 import { CodedError } from '../../platform/coded-error.ts'
 
-/** Every code of an AmbassadorError. Never reused. */
+/** The codes of an AmbassadorError. A code is never reused. */
 export type AmbassadorErrorCode =
-  /** Words that make no listener, or times and bounds that make no sense. */
+  /** An invalid listener argument, timeout or limit. */
   | 'MUSTER_AMBASSADOR_BAD_SETTINGS'
-  /** An address cannot be listened at. */
+  /** Listening on an address failed. */
   | 'MUSTER_AMBASSADOR_LISTEN'
 
 export class AmbassadorError extends CodedError<AmbassadorErrorCode> {
@@ -21,7 +19,7 @@ export class AmbassadorError extends CodedError<AmbassadorErrorCode> {
 export interface ListenAddress {
   /** IPv6 without brackets. */
   readonly host: string
-  /** 0: any that is free. */
+  /** 0 picks a free port. */
   readonly port: number
 }
 
@@ -31,21 +29,21 @@ export interface ListenerSettings {
   readonly listen: ListenAddress
 }
 
-/** Who gets the next connection: everybody in turn, or whoever has the fewest. */
+/** The load-balancing algorithm: weighted round robin, or least connections. */
 export type Balance = 'round-robin' | 'least'
 
 export interface ServingOptions {
   /** `round-robin` by default. */
   readonly balance?: Balance | undefined
-  /** How long one instance may take to accept. Milliseconds; 2 s. */
+  /** The timeout for connecting to one instance. Default: 2 s. */
   readonly connectMs?: number | undefined
-  /** How long a connection waits when no instance takes it. Milliseconds; 3 s. */
+  /** How long a connection waits if no instance accepts it. Default: 3 s. */
   readonly waitMs?: number | undefined
-  /** How long connections to an instance go on that is no longer listed. Milliseconds; 1 min. 0: not at all. */
+  /** How long connections stay open after their instance has left the list. Default: 1 min. 0 resets them at once. */
   readonly drainMs?: number | undefined
-  /** The longest rest of an instance that fails. Milliseconds; 10 s. */
+  /** The longest backoff for a failing instance. Default: 10 s. */
   readonly restMsMax?: number | undefined
-  /** Connections of one listener; more are closed at once. 4,096. */
+  /** The connection limit of one listener. Further connections are closed at once. Default: 4,096. */
   readonly connectionsMax?: number | undefined
 }
 
@@ -56,31 +54,32 @@ const DAY_MS = 86_400_000
 const LISTEN_HOST_DEFAULT = '127.0.0.1'
 
 /** @throws AmbassadorError `MUSTER_AMBASSADOR_BAD_SETTINGS` */
-export function settleServing(options: ServingOptions): ServingSettings {
+export function resolveServing(options: ServingOptions): ServingSettings {
   return {
     balance: options.balance ?? 'round-robin',
-    connectMs: within('the time to connect', options.connectMs ?? 2_000, 1, DAY_MS),
-    waitMs: within('the time to wait', options.waitMs ?? 3_000, 0, DAY_MS),
-    drainMs: within('the time to drain', options.drainMs ?? 60_000, 0, DAY_MS),
-    restMsMax: within('the longest rest', options.restMsMax ?? 10_000, 1, DAY_MS),
-    connectionsMax: within('the number of connections', options.connectionsMax ?? 4_096, 1, 1_000_000),
+    connectMs: requireInRange('the time to connect', options.connectMs ?? 2_000, 1, DAY_MS),
+    waitMs: requireInRange('the time to wait', options.waitMs ?? 3_000, 0, DAY_MS),
+    drainMs: requireInRange('the time to drain', options.drainMs ?? 60_000, 0, DAY_MS),
+    restMsMax: requireInRange('the longest rest', options.restMsMax ?? 10_000, 1, DAY_MS),
+    connectionsMax: requireInRange('the number of connections', options.connectionsMax ?? 4_096, 1, 1_000_000),
   }
 }
 
 /**
- * Reads `NAME=ADDR`, each. @throws AmbassadorError `MUSTER_AMBASSADOR_BAD_SETTINGS`; RegisterError on a name or a place that is none.
+ * Parses `NAME=ADDR` arguments.
+ * @throws AmbassadorError `MUSTER_AMBASSADOR_BAD_SETTINGS`; RegisterError if a service name or the lookup options are invalid.
  */
-export function parseListeners(words: readonly string[], look: LookOptions): readonly ListenerSettings[] {
-  const listeners = words.map((word) => {
-    const at = word.indexOf('=')
-    if (at < 1) throw bad(`"${word}" is not NAME=ADDRESS: for one service alone, add --listen`)
-    const service = word.slice(0, at)
-    resolveLookup(service, look)
-    return { service, listen: parseListen(word.slice(at + 1)) }
+export function parseListeners(args: readonly string[], lookup: LookOptions): readonly ListenerSettings[] {
+  const listeners = args.map((arg) => {
+    const at = arg.indexOf('=')
+    if (at < 1) throw badSettingsError(`"${arg}" is not NAME=ADDRESS: for one service alone, add --listen`)
+    const service = arg.slice(0, at)
+    resolveLookup(service, lookup)
+    return { service, listen: parseListen(arg.slice(at + 1)) }
   })
-  if (listeners.length === 0) throw bad('no service given: expected NAME with --listen, or NAME=ADDRESS')
+  if (listeners.length === 0) throw badSettingsError('no service given: expected NAME with --listen, or NAME=ADDRESS')
   if (listeners.length > LISTENERS_MAX)
-    throw bad(`${listeners.length} services are too many: expected at most ${LISTENERS_MAX}`)
+    throw badSettingsError(`${listeners.length} services are too many: expected at most ${LISTENERS_MAX}`)
   return listeners
 }
 
@@ -88,15 +87,15 @@ export function parseListeners(words: readonly string[], look: LookOptions): rea
 export function parseListen(text: string): ListenAddress {
   const [, v6, name, digits] = /^(?:(?:\[([0-9A-Fa-f:.%\w]+)\]|([^\s:[\]/]+))?:)?(\d{1,5})$/.exec(text) ?? []
   const port = Number(digits)
-  if (digits === undefined || port > 65_535) throw bad(`"${text}" is not an address: expected HOST:PORT`)
+  if (digits === undefined || port > 65_535) throw badSettingsError(`"${text}" is not an address: expected HOST:PORT`)
   return { host: v6 ?? name ?? LISTEN_HOST_DEFAULT, port }
 }
 
-function within(what: string, number: number, min: number, max: number): number {
+function requireInRange(what: string, number: number, min: number, max: number): number {
   if (Number.isInteger(number) && number >= min && number <= max) return number
-  throw bad(`${what} is ${number}: expected a whole number from ${min} to ${max}`)
+  throw badSettingsError(`${what} is ${number}: expected a whole number from ${min} to ${max}`)
 }
 
-function bad(message: string): AmbassadorError {
+function badSettingsError(message: string): AmbassadorError {
   return new AmbassadorError('MUSTER_AMBASSADOR_BAD_SETTINGS', message)
 }

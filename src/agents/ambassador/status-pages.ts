@@ -1,4 +1,4 @@
-/** What this agent shows through `../status-server.ts`. */
+/** The ambassador's `/status`, `/health` and `/metrics` pages, served by `../status-server.ts`. */
 
 import { formatAddress } from '../../catalog/names.ts'
 import type { StatusServer } from '../status-server.ts'
@@ -13,13 +13,13 @@ export function serveAmbassadorStatus(at: ListenAddress, { listeners }: Ambassad
   return serveStatus(at, {
     status: () => indentedJson({ services: listeners.map(statusOf) }),
     health() {
-      // A stale list serves as well as a fresh one; an empty one does not.
-      const isHealthy = listeners.every((listener) => listedOf(listener).length > 0)
+      // A stale list still counts as healthy. An empty list does not.
+      const isHealthy = listeners.every((listener) => listedBackends(listener).length > 0)
       return { isHealthy, json: indentedJson({ health: String(isHealthy) }) }
     },
     metricsPrefix: 'muster_ambassador_',
     metrics: () =>
-      ROWS.map(([name, help, of]) => [
+      METRICS.map(([name, help, of]) => [
         name,
         help,
         listeners.map((one) => [{ service: one.settings.service }, of(one)]),
@@ -29,11 +29,11 @@ export function serveAmbassadorStatus(at: ListenAddress, { listeners }: Ambassad
   })
 }
 
-function listedOf(listener: Listener): readonly Backend[] {
+function listedBackends(listener: Listener): readonly Backend[] {
   return [...listener.pool.backends].filter(({ isListed }) => isListed)
 }
 
-/** @returns a listener for `/status`. `known`: the store has been read; times in milliseconds. */
+/** Describes a listener for `/status`. `known` is true once the store has been read. `restsMs` is the remaining backoff. */
 function statusOf(listener: Listener): object {
   const { list, settings, counts, connections, waiting, address } = listener
   const nowMs = performance.now()
@@ -53,15 +53,15 @@ function statusOf(listener: Listener): object {
       connections: backend.active,
       taken: backend.taken,
       failed: backend.failed,
-      restsMs: Math.max(0, Math.round(backend.restUntilMs - nowMs)),
+      restsMs: Math.max(0, Math.round(backend.backoffUntilMs - nowMs)),
     })),
   }
 }
 
-type Row = readonly [name: string, help: string, of: (listener: Listener) => number]
+type ListenerMetric = readonly [name: string, help: string, of: (listener: Listener) => number]
 
-const ROWS: readonly Row[] = [
-  ['instances', 'Instances to which new connections may go.', (listener) => listedOf(listener).length],
+const METRICS: readonly ListenerMetric[] = [
+  ['instances', 'Instances to which new connections may go.', (listener) => listedBackends(listener).length],
   ['stale', '1 when no server of the store answers.', ({ list }) => Number(list?.stale ?? true)],
   ['connections', 'Connections that are open.', ({ connections }) => connections],
   ['waiting_connections', 'Connections that wait for an instance.', ({ waiting }) => waiting],

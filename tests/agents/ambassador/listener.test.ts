@@ -3,7 +3,7 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { text } from 'node:stream/consumers'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { Listener } from '../../../src/agents/ambassador/listener.ts'
-import { type ServingOptions, settleServing } from '../../../src/agents/ambassador/settings.ts'
+import { resolveServing, type ServingOptions } from '../../../src/agents/ambassador/settings.ts'
 import { SILENT } from '../../../src/agents/log.ts'
 import { makeInstance, type ServiceInstance } from '../../../src/catalog/record.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -52,7 +52,7 @@ const greet = (name: string) => (socket: Socket) => {
 async function open(options: ServingOptions = {}, ...instances: readonly ServiceInstance[]): Promise<Listener> {
   const listener = new Listener(
     { service: 'api', listen: { host: '127.0.0.1', port: 0 } },
-    settleServing({ connectMs: 500, waitMs: 5_000, ...options }),
+    resolveServing({ connectMs: 500, waitMs: 5_000, ...options }),
     SILENT,
   )
   await listener.open()
@@ -311,7 +311,7 @@ describe('bounds and ends', () => {
     const listener = await open()
     const other = new Listener(
       { service: 'api', listen: { host: '127.0.0.1', port: listener.address.port } },
-      settleServing({}),
+      resolveServing({}),
       SILENT,
     )
     await expect(other.open()).rejects.toMatchObject({ code: 'MUSTER_AMBASSADOR_LISTEN' })

@@ -63,7 +63,7 @@ describe('who is passed over', () => {
   test('higher priorities, while somebody of a lower one is awake', () => {
     const pool = poolOf('round-robin', instance('a', { priority: 2 }), instance('b', { priority: 1 }))
     expect(choices(pool, 2)).toBe('bb')
-    for (const backend of pool.backends) if (backend.id === 'b') pool.failed(backend, 0, 0)
+    for (const backend of pool.backends) if (backend.id === 'b') pool.recordFailure(backend, 0, 0)
     expect(choices(pool, 1)).toBe('a')
   })
 
@@ -79,22 +79,22 @@ describe('who is passed over', () => {
     if (a === undefined) throw new Error('no backend')
     let restMs = 0
     for (let failures = 0; failures < 5; failures += 1) {
-      pool.failed(a, 0, failures)
-      expect(a.restUntilMs).toBeGreaterThan(restMs)
-      restMs = a.restUntilMs
+      pool.recordFailure(a, 0, failures)
+      expect(a.backoffUntilMs).toBeGreaterThan(restMs)
+      restMs = a.backoffUntilMs
     }
     expect(choices(pool, 2, restMs - 1)).toBe('bb')
     const asking = choices(pool, 4, restMs)
     expect(asking.split('a')).toHaveLength(2)
-    pool.took(a)
+    pool.recordSuccess(a)
     expect(choices(pool, 4, restMs).split('a')).toHaveLength(3)
   })
 
   test('nobody, when everybody rests: whoever is due first is asked', () => {
     const pool = poolOf('round-robin', instance('a'), instance('b'))
-    for (const backend of pool.backends) pool.failed(backend, backend.id === 'a' ? 5_000 : 0, 0)
+    for (const backend of pool.backends) pool.recordFailure(backend, backend.id === 'a' ? 5_000 : 0, 0)
     expect(choices(pool, 1)).toBe('b')
-    expect(pool.wakesAtMs).toBeGreaterThan(0)
+    expect(pool.nextRetryAtMs).toBeGreaterThan(0)
   })
 })
 

@@ -1,6 +1,6 @@
 /** Words that make listeners, and those that do not. */
 import { describe, expect, test } from 'vitest'
-import { parseListen, parseListeners, settleServing } from '../../../src/agents/ambassador/settings.ts'
+import { parseListen, parseListeners, resolveServing } from '../../../src/agents/ambassador/settings.ts'
 
 const BAD = expect.objectContaining({ code: 'MUSTER_AMBASSADOR_BAD_SETTINGS' })
 
@@ -36,7 +36,7 @@ describe('listeners', () => {
 })
 
 test('times and bounds have defaults, and those that make no sense are refused', () => {
-  expect(settleServing({})).toEqual({
+  expect(resolveServing({})).toEqual({
     balance: 'round-robin',
     connectMs: 2_000,
     waitMs: 3_000,
@@ -51,6 +51,6 @@ test('times and bounds have defaults, and those that make no sense are refused',
     { connectionsMax: 0 },
     { restMsMax: 0.5 },
   ]) {
-    expect(() => settleServing(options)).toThrow(BAD)
+    expect(() => resolveServing(options)).toThrow(BAD)
   }
 })
