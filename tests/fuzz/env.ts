@@ -1,9 +1,9 @@
-/** `.env` files against the dotenv package and our own export. Real shells judge them in tests/agents/config/shells.test.ts. */
+/** `.env` files against the dotenv package and our own export. Real shells judge them in tests/agents/apply/shells.test.ts. */
 import assert from 'node:assert/strict'
 import { parse } from 'dotenv'
 import fc from 'fast-check'
-import { ConfigError } from '../../src/agents/config/errors.ts'
-import { writeDocument } from '../../src/agents/config/write.ts'
+import { ConfigError } from '../../src/agents/apply/errors.ts'
+import { writeDocument } from '../../src/agents/apply/write.ts'
 import { documentOf, LONG_CHARS, pairsIn } from './flat-file.ts'
 import { damaged, type Properties, pumped, soup } from './target.ts'
 

@@ -1,7 +1,7 @@
 /** Files of names and values, for the fuzzers of `.env` and properties. */
 import assert from 'node:assert/strict'
-import { LineError } from '../../src/agents/config/errors.ts'
-import { readText, type SourceOptions } from '../../src/agents/config/source.ts'
+import { LineError } from '../../src/agents/apply/errors.ts'
+import { readText, type SourceOptions } from '../../src/agents/apply/source.ts'
 import { collection, type DocumentNode, scalar } from '../../src/document/node.ts'
 
 export const LONG_CHARS = 200_000

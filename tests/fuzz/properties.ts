@@ -1,7 +1,7 @@
 /** Java's properties against our own export. `java-properties.ts` asks Java itself. */
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import { writeDocument } from '../../src/agents/config/write.ts'
+import { writeDocument } from '../../src/agents/apply/write.ts'
 import { anyText } from '../support/any-text.ts'
 import { documentOf, LONG_CHARS, pairsIn } from './flat-file.ts'
 import { type Properties, pumped, soup } from './target.ts'

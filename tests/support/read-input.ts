@@ -1,7 +1,7 @@
 /** `node tests/support/read-input.ts KIND FILE`: reads the file as its command does, and prints "accepted" or the refusal. */
 import { encodePairs } from '../../bin/muster/etcdctl/go-url.ts'
 import { parseAccessFile } from '../../bin/muster/users/access-file.ts'
-import { readSource } from '../../src/agents/config/source.ts'
+import { readSource } from '../../src/agents/apply/source.ts'
 import { readServices } from '../../src/agents/register/services-file.ts'
 import { checkExport } from '../../src/agents/transfer/file-tree.ts'
 import { readBytes, readTextFile } from '../../src/platform/text-file.ts'

@@ -1,14 +1,14 @@
 /**
  * `muster apply`: brings a file into the store, in one transaction.
  *
- * Owns: its flags, the question on a terminal, exit status. Leaves to others: the work (`src/agents/config/`).
+ * Owns: its flags, the question on a terminal, exit status. Leaves to others: the work (`src/agents/apply/`).
  */
 
 import { basename } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { apply, type Comparison, compare, Overtaken } from '../../../src/agents/config/apply.ts'
-import { ConfigError } from '../../../src/agents/config/errors.ts'
-import { DIALECTS, FORMATS, readSource, type SourceOptions } from '../../../src/agents/config/source.ts'
+import { apply, type Comparison, compare, GuardFailedError } from '../../../src/agents/apply/apply.ts'
+import { ConfigError } from '../../../src/agents/apply/errors.ts'
+import { DIALECTS, FORMATS, readSource, type SourceOptions } from '../../../src/agents/apply/source.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { keyPath } from '../cli/connection.ts'
@@ -95,7 +95,7 @@ async function run(client: ClusterClient, files: readonly string[], flags: Apply
     try {
       return await write(client, comparison, files, flags, wait)
     } catch (error) {
-      if (!(error instanceof Overtaken)) throw error
+      if (!(error instanceof GuardFailedError)) throw error
       print(['Another change came first. Comparing again.'])
     }
   }

@@ -1,6 +1,6 @@
 /** What became of a key, as lines for a terminal. Whatever differs is shown. Only what stays the same, or is new or gone as a whole, is cut short. */
 import { diffChars, structuredPatch } from 'diff'
-import type { Difference } from '../../../src/agents/config/plan.ts'
+import type { KeyDifference } from '../../../src/agents/apply/plan.ts'
 import { parentOf } from '../../../src/document/node.ts'
 import { isShapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
@@ -18,7 +18,7 @@ const EFFORT = { maxEditLength: 1000, timeout: 1000 } as const
 const COMPARED_CHARS_MAX = 1024 * 1024
 
 /** Of one change. Its shape is mentioned only if nothing else changes. @param showsValues False for a log that must not hold secrets. */
-export function differenceLines(differences: readonly Difference[], showsValues: boolean): readonly string[] {
+export function differenceLines(differences: readonly KeyDifference[], showsValues: boolean): readonly string[] {
   const ofKeys = differences.filter(({ key }) => !isShapeKey(key))
   if (ofKeys.length === 0) return differences.map(({ key }) => `~ ${printable(parentOf(key))} (lists, order or types)`)
   return ofKeys.flatMap((difference) => {
@@ -27,7 +27,7 @@ export function differenceLines(differences: readonly Difference[], showsValues:
   })
 }
 
-function linesOfKey({ key, kind, before, after, remark }: Difference, showsValues: boolean): readonly string[] {
+function linesOfKey({ key, kind, before, after, remark }: KeyDifference, showsValues: boolean): readonly string[] {
   const head = `${SIGNS[kind]} ${printable(key)}`
   const values = [before, after].filter((value) => value !== undefined)
   if (values.length === 0) return [remark === undefined || remark.startsWith('TTL') ? `${head}/` : head]

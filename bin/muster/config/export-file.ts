@@ -2,11 +2,11 @@
 
 import { stat, writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
-import { demandDirectory } from '../../../src/agents/config/apply.ts'
-import { STORED_KEYS_MAX } from '../../../src/agents/config/bounds.ts'
-import { ConfigError } from '../../../src/agents/config/errors.ts'
-import { type ExportFormat, writeDocument } from '../../../src/agents/config/write.ts'
-import { SHELL_NAME } from '../../../src/agents/config/write-env.ts'
+import { requireDirectory } from '../../../src/agents/apply/apply.ts'
+import { ConfigError } from '../../../src/agents/apply/errors.ts'
+import { STORED_KEYS_MAX } from '../../../src/agents/apply/limits.ts'
+import { type ExportFormat, writeDocument } from '../../../src/agents/apply/write.ts'
+import { SHELL_NAME } from '../../../src/agents/apply/write-env.ts'
 import { documentOf, type KeyReader, readStoredDocument } from '../../../src/client/keys/document.ts'
 import { commitCopy, formerCopyText } from '../../../src/disk/backup/former-copy.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
@@ -29,7 +29,7 @@ export function exportFile(command: Command, format: ExportFormat, flags: Export
     const reader: KeyReader = { get: (path, options) => client.get(path, { ...options, quorum: !local }) }
     const stored = await readStoredDocument(reader, prefix, { keysMax: STORED_KEYS_MAX })
     if (stored.top === undefined) throw new ConfigError('MUSTER_CONFIG_MISFIT', `there is nothing at ${prefix}`)
-    demandDirectory(prefix, stored)
+    requireDirectory(prefix, stored)
     const document = documentOf(prefix, stored)
     const text = writeDocument(prefix, document, format)
     if (isStandardOutput(output)) write(text)

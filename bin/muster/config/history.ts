@@ -5,8 +5,8 @@
  */
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
-import type { Difference } from '../../../src/agents/config/plan.ts'
-import { demandRelated } from '../../../src/agents/config/revert-path.ts'
+import type { KeyDifference } from '../../../src/agents/apply/plan.ts'
+import { checkRevertPath } from '../../../src/agents/apply/revert-path.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { isRemoval, newestChange } from '../../../src/client/keys/newest-change.ts'
@@ -150,11 +150,11 @@ function headOf(event: ChangeJson): string {
 }
 
 function linesOf(events: readonly ChangeJson[], showsValues: boolean): readonly string[] {
-  const differences = events.flatMap((event): Difference[] => {
+  const differences = events.flatMap((event): KeyDifference[] => {
     const { node, prevNode, removed = [] } = event
     const kind = isRemoval(event) ? 'removed' : prevNode === undefined ? 'added' : 'changed'
     const remark = node.ttl === undefined ? undefined : `TTL ${node.ttl} s`
-    const inside = removed.map(({ key, value }): Difference => ({ key, kind, before: value, after: undefined }))
+    const inside = removed.map(({ key, value }): KeyDifference => ({ key, kind, before: value, after: undefined }))
     return [{ key: node.key ?? '/', kind, before: prevNode?.value, after: node.value, remark }, ...inside]
   })
   return differenceLines(differences, showsValues)
@@ -164,7 +164,7 @@ async function takeBack(client: ClusterClient, what: number | string, flags: Rev
   const index = typeof what === 'number' ? what : await showNewest(client, what)
   const asks = typeof what === 'string' && flags.yes !== true && canAsk()
   if (flags.dryRun === true || asks) {
-    const differences = (await client.planRevert(index)).map(({ action, key, value, prevValue }): Difference => {
+    const differences = (await client.planRevert(index)).map(({ action, key, value, prevValue }): KeyDifference => {
       const kind = action === 'delete' ? 'removed' : prevValue === undefined ? 'added' : 'changed'
       return { key, kind, before: prevValue, after: value }
     })
@@ -187,6 +187,6 @@ async function showNewest(client: Keys, path: string): Promise<number> {
   if (event === undefined)
     throw new RangeError(`the history has no change of ${path} that is configuration; for any other, give its index`)
   process.stderr.write(`The newest change is ${headOf(event)}\n`)
-  await demandRelated(client, path, event, say)
+  await checkRevertPath(client, path, event, say)
   return indexOf(event)
 }

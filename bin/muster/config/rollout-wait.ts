@@ -1,7 +1,7 @@
 /** `--wait` of `muster apply` and `muster revert`: its options, its lines of progress, and its exit status. */
 import type { Command } from 'commander'
-import { type Comparison, compare, type Made } from '../../../src/agents/config/apply.ts'
-import { ConfigError } from '../../../src/agents/config/errors.ts'
+import { type AppliedTxn, type Comparison, compare } from '../../../src/agents/apply/apply.ts'
+import { ConfigError } from '../../../src/agents/apply/errors.ts'
 import { DURATION_MS_MAX } from '../../../src/agents/render/duration.ts'
 import {
   type Applied,
@@ -72,7 +72,7 @@ export class RolloutWait {
   }
 
   /** @returns the exit status. */
-  after(comparison: Comparison, made: Made | undefined): Promise<number> {
+  after(comparison: Comparison, made: AppliedTxn | undefined): Promise<number> {
     if (made === undefined) return this.#follow({ prefix: comparison.wanted.prefix })
     return this.#follow({
       ...changeOf(comparison),

@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { apply, compare } from '../../../src/agents/config/apply.ts'
+import { apply, compare } from '../../../src/agents/apply/apply.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { anyText } from '../../support/any-text.ts'

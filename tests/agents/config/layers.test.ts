@@ -1,7 +1,7 @@
 /** No file or profile wins or loses silently. */
 import { expect, test, vi } from 'vitest'
-import { merged } from '../../../src/agents/config/layers.ts'
-import { readText } from '../../../src/agents/config/source.ts'
+import { mergeDocuments } from '../../../src/agents/apply/layers.ts'
+import { readText } from '../../../src/agents/apply/source.ts'
 import { valueOfDocument } from '../../../src/document/json.ts'
 
 test.for([
@@ -16,7 +16,7 @@ test.for([
   ['db: {host: a}', 'db: {host: b}\nDB_HOST: c', { db: { host: 'b' }, DB_HOST: 'c' }, /^$/],
 ])('%j, and then %j', ([base, over, expected, message]) => {
   const warn = vi.fn()
-  expect(valueOfDocument(merged([readText(base, {}), readText(over, {})], warn))).toEqual(expected)
+  expect(valueOfDocument(mergeDocuments([readText(base, {}), readText(over, {})], warn))).toEqual(expected)
   expect(warn.mock.calls.join()).toMatch(message)
 })
 

@@ -1,6 +1,6 @@
 /** A path stands only for the last change there. */
 import { expect, test } from 'vitest'
-import { demandRelated } from '../../../src/agents/config/revert-path.ts'
+import { checkRevertPath } from '../../../src/agents/apply/revert-path.ts'
 import { newestChange } from '../../../src/client/keys/newest-change.ts'
 import { startChanges } from '../../support/changes-rig.ts'
 import { put } from '../../support/documents.ts'
@@ -8,7 +8,7 @@ import { startWithUsersOn } from '../../support/users-on.ts'
 
 const OUTSIDE = 'warns: that change also changed /app/x, which is outside /app/db'
 const check = async (client, path) =>
-  demandRelated(client, path, await newestChange(client, path), (sentence) => expect.fail(`warns: ${sentence}`))
+  checkRevertPath(client, path, await newestChange(client, path), (sentence) => expect.fail(`warns: ${sentence}`))
 
 test.for([
   ['a wider transaction', (client) => put(client, 'db: {host: c}\nx: 2'), OUTSIDE],

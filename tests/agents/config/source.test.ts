@@ -2,7 +2,7 @@
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
-import { readSource } from '../../../src/agents/config/source.ts'
+import { readSource } from '../../../src/agents/apply/source.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const many = (count: number, line: (at: number) => string): string =>

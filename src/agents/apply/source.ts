@@ -1,7 +1,8 @@
 /**
- * A file or a directory of files → the keys that it wants, at their places in the store.
+ * Reads files, or a directory of files, into the keys that the store should have.
  *
- * Owns: which format it is, that a document saved on Windows gives the same keys, that a file which becomes a value keeps its bytes, and where the keys of a dump go.
+ * It detects the format, and decides where the keys of a dump go. A document saved on Windows gives the same keys. A file that becomes a
+ * value keeps its exact bytes.
  */
 
 import { isUtf8 } from 'node:buffer'
@@ -11,60 +12,60 @@ import { collection, type DocumentNode, scalar } from '../../document/node.ts'
 import type { TypedFormat } from '../../document/scalars.ts'
 import { isRecord } from '../../platform/schema.ts'
 import { readBytes, readTextFile, TextError } from '../../platform/text-file.ts'
-import { Budget, countOf, TOKENS_MAX, tooMany } from './bounds.ts'
+import { assignKeys } from './assign-keys.ts'
 import { type Dump, isFromConsole, mayBeFromConsole, readConsoleExport, readDump } from './dumps.ts'
-import { Entries, type Entry } from './entries.ts'
+import { KeyEntries, type KeyEntry } from './entries.ts'
 import { readEnv } from './env.ts'
 import { ConfigError, LineError } from './errors.ts'
 import { parseJson, readJson } from './json.ts'
-import { merged } from './layers.ts'
-import { place } from './place.ts'
+import { mergeDocuments } from './layers.ts'
+import { countOf, DocumentBudget, TOKENS_MAX, tooManyError } from './limits.ts'
 import { areAlternatives, readProperties } from './properties.ts'
 import { readToml } from './toml.ts'
 import { readYamlDocuments } from './yaml.ts'
 
-/** Also of all files of one command. More than one transaction holds: only what differs is written. */
+/** Also the limit for all files of one command together. It exceeds the size of a transaction, because only differences are written. */
 const FILE_BYTES_MAX = 32 * 1024 * 1024
 
-/** Those that an extension can name, and that `muster export` writes. */
+/** The formats that a file extension can select, and that `muster export` writes. */
 export const FORMATS = ['yaml', 'json', 'toml', 'env', 'properties'] as const
-/** Ways to read a file that could mean two things. */
+/** Values of `--format` that resolve an ambiguous file. */
 export const DIALECTS = ['dotenv', 'shell', 'console'] as const
-export type Format = (typeof FORMATS)[number]
+export type FileFormat = (typeof FORMATS)[number]
 
-export interface Wanted {
+export interface DesiredKeys {
   readonly prefix: string
-  /** By whole path, all below the prefix. Each directory comes before what is in it. */
-  readonly keys: ReadonlyMap<string, Entry>
-  /** A dump has none. */
+  /** Keyed by full path, all below the prefix. Each directory comes before its contents. */
+  readonly keys: ReadonlyMap<string, KeyEntry>
+  /** A dump has no document. */
   readonly document?: DocumentNode
-  /** The richest format among the files. Undefined: they have only text. */
+  /** The most expressive format among the files. Undefined if they hold only untyped text. */
   readonly format?: TypedFormat | undefined
 }
 
 export interface SourceOptions {
-  /** Undefined is for a dump, whose keys then go where they came from. */
+  /** May be undefined for a dump, whose keys then keep their original paths. */
   readonly prefix?: string | undefined
-  readonly format?: Format | (typeof DIALECTS)[number] | undefined
-  /** Which to take of a YAML or properties file that has several, counted from 1. Later ones are laid over earlier ones. */
+  readonly format?: FileFormat | (typeof DIALECTS)[number] | undefined
+  /** The documents to use from a YAML or properties file that has several, counted from 1. Later ones override earlier ones. */
   readonly documents?: readonly number[] | 'all' | undefined
-  /** No error quotes the file. */
+  /** If true, no error message quotes the file. */
   readonly hidesValues?: boolean
-  readonly warn?: (sentence: string) => void
+  readonly warn?: (message: string) => void
 }
 
-/** @param paths Later ones are laid over earlier ones. `-` is standard input. @throws ConfigError */
-export function readSource(paths: readonly string[], options: SourceOptions): Wanted {
+/** @param paths Later files override earlier ones. `-` is standard input. @throws ConfigError */
+export function readSource(paths: readonly string[], options: SourceOptions): DesiredKeys {
   const formats = new Set<string | undefined>()
-  // All files are in memory at once, so they share the bounds of one.
-  const together = new Budget()
+  // All files are in memory at once, so they share the limits of one file.
+  const sharedBudget = new DocumentBudget()
   let chars = 0
   const all = paths.map((path) =>
-    naming(path, options, () => {
-      if (path !== '-' && statSync(path).isDirectory()) return readFolder(path, together)
+    withFileErrors(path, options, () => {
+      if (path !== '-' && statSync(path).isDirectory()) return readFolder(path, sharedBudget)
       const format = options.format ?? formatOf(path)
       formats.add(format)
-      const text = textOf(path === '-' ? 0 : path)
+      const text = readSourceText(path === '-' ? 0 : path)
       chars += text.length
       if (chars > FILE_BYTES_MAX)
         throw new LineError(
@@ -75,29 +76,29 @@ export function readSource(paths: readonly string[], options: SourceOptions): Wa
       if (paths.length === 1) return read
       if (!('type' in read))
         throw new LineError(undefined, 'a dump of a store cannot be merged with other files; apply it by itself')
-      together.spendOn(read)
+      sharedBudget.spendOn(read)
       return read
     }),
   )
-  return naming(paths.join(', '), options, () => {
+  return withFileErrors(paths.join(', '), options, () => {
     const { prefix } = options
     const [first] = all
-    if (first !== undefined && 'entries' in first) return placeDump(first, prefix)
+    if (first !== undefined && 'entries' in first) return dumpToKeys(first, prefix)
     if (prefix === undefined)
       throw new LineError(undefined, 'it does not say where its keys belong; give --prefix, such as --prefix /app')
-    if (first instanceof Entries) return placed(first.all, '/', prefix)
+    if (first instanceof KeyEntries) return rebaseKeys(first.all, '/', prefix)
     const format = (['yaml', 'toml', 'json'] as const).find((one) => formats.has(one))
-    return { prefix, format, ...place(merged(all as DocumentNode[], options.warn), prefix) }
+    return { prefix, format, ...assignKeys(mergeDocuments(all as DocumentNode[], options.warn), prefix) }
   })
 }
 
-function naming<T>(path: string, { hidesValues }: SourceOptions, read: () => T): T {
+function withFileErrors<T>(path: string, { hidesValues }: SourceOptions, read: () => T): T {
   try {
     return read()
   } catch (error) {
     const name = path === '-' ? 'standard input' : path
     if (error instanceof LineError && hidesValues)
-      throw new ConfigError('MUSTER_CONFIG_FILE', `${name}: ${error.discreet}`)
+      throw new ConfigError('MUSTER_CONFIG_FILE', `${name}: ${error.redactedMessage}`)
     if (error instanceof LineError || error instanceof TextError)
       throw new ConfigError('MUSTER_CONFIG_FILE', `${name}: ${error.message}`)
     if (error instanceof RangeError)
@@ -108,24 +109,28 @@ function naming<T>(path: string, { hidesValues }: SourceOptions, read: () => T):
   }
 }
 
-/** @param isAlone Among several files, `documents` means only those that have a choice. @throws LineError */
-export function readText(written: string, options: SourceOptions, isAlone = true): DocumentNode | Entries | Dump {
+/**
+ * @param isAlone Whether this is the only file. With several files, the option `documents` applies only to files that have several
+ * documents. @throws LineError
+ */
+export function readText(raw: string, options: SourceOptions, isAlone = true): DocumentNode | KeyEntries | Dump {
   const { format = 'yaml', warn } = options
-  // Otherwise a file whose lines end with CR alone could pass for one comment.
-  const text = written.replace(/\r\n?/g, '\n')
+  // Otherwise a file whose lines end with CR alone could be parsed as one comment.
+  const text = raw.replace(/\r\n?/g, '\n')
   if (format === 'toml') return readToml(text)
-  if (format === 'properties') return pickedProperties(text, options, isAlone)
+  if (format === 'properties') return selectProperties(text, options, isAlone)
   if (format === 'json' || format === 'console') return readAnyJson(text, options)
   if (format !== 'yaml') return readEnv(text, format, warn)
-  return picked(readYamlDocuments(text), options, isAlone)
+  return selectDocuments(readYamlDocuments(text), options, isAlone)
 }
 
-function pickedProperties(text: string, options: SourceOptions, isAlone: boolean): DocumentNode {
+function selectProperties(text: string, options: SourceOptions, isAlone: boolean): DocumentNode {
   const all = readProperties(text)
   if (all.length === 1 && areAlternatives(all) && /[#!]---/.test(text))
     options.warn?.('the file is one document: "#---" divides only as a line of its own, with no comment directly above')
   if (all.length > 1) {
-    if (areAlternatives(all) || (isAlone && options.documents !== undefined)) return picked(all, options, isAlone)
+    if (areAlternatives(all) || (isAlone && options.documents !== undefined))
+      return selectDocuments(all, options, isAlone)
     options.warn?.(`all ${all.length} documents between the lines "#---" are taken, since none names a profile`)
   }
   return collection(
@@ -135,8 +140,13 @@ function pickedProperties(text: string, options: SourceOptions, isAlone: boolean
   )
 }
 
-function picked(all: readonly DocumentNode[], { documents, warn }: SourceOptions, isAlone: boolean): DocumentNode {
-  if (documents === 'all' || (all.length <= 1 && (documents === undefined || !isAlone))) return merged(all, warn)
+function selectDocuments(
+  all: readonly DocumentNode[],
+  { documents, warn }: SourceOptions,
+  isAlone: boolean,
+): DocumentNode {
+  if (documents === 'all' || (all.length <= 1 && (documents === undefined || !isAlone)))
+    return mergeDocuments(all, warn)
   if (documents === undefined)
     throw new LineError(
       undefined,
@@ -144,13 +154,13 @@ function picked(all: readonly DocumentNode[], { documents, warn }: SourceOptions
     )
   const missing = documents.find((number) => number > all.length)
   if (missing !== undefined) throw new LineError(undefined, `there is no document ${missing}: it has ${all.length}`)
-  return merged(
+  return mergeDocuments(
     documents.map((number) => all[number - 1] as DocumentNode),
     warn,
   )
 }
 
-function readAnyJson(text: string, { format, warn }: SourceOptions): DocumentNode | Entries | Dump {
+function readAnyJson(text: string, { format, warn }: SourceOptions): DocumentNode | KeyEntries | Dump {
   if (text.startsWith('{"muster":"export"'))
     throw new LineError(undefined, 'this is a full export; muster import reads it')
   const json = parseJson(text)
@@ -164,19 +174,20 @@ function readAnyJson(text: string, { format, warn }: SourceOptions): DocumentNod
   if (Array.isArray(json)) return readJson(text)
   if (!isRecord(json)) throw new LineError(1, 'expected names with values, such as {"port": 8080}')
   if (mayBeFromConsole(json)) {
-    if (isFromConsole(json, text)) return readConsoleExport(json) as Entries
+    if (isFromConsole(json, text)) return readConsoleExport(json) as KeyEntries
     warn?.('"value" and "ttl" are read as ordinary names. If this is an export of the console, give --format console')
   }
   return readJson(text)
 }
 
-function textOf(path: string | number): string {
+function readSourceText(path: string | number): string {
   const text = readTextFile(path, FILE_BYTES_MAX)
-  if (Math.max(countOf('\n', text), countOf('\r', text)) > TOKENS_MAX) throw tooMany(undefined, TOKENS_MAX, 'lines')
+  if (Math.max(countOf('\n', text), countOf('\r', text)) > TOKENS_MAX)
+    throw tooManyError(undefined, TOKENS_MAX, 'lines')
   return text.replaceAll('\r\n', '\n')
 }
 
-function formatOf(path: string): Format {
+function formatOf(path: string): FileFormat {
   const name = basename(path).toLowerCase()
   const ending = extname(name).slice(1)
   const format =
@@ -189,13 +200,13 @@ function formatOf(path: string): Format {
   )
 }
 
-/** Each file is a key. Names that begin with a dot are left out: `.git`, and the `..data` of a volume of Kubernetes. */
-function readFolder(top: string, budget: Budget): DocumentNode {
+/** Each file becomes a key. Names that begin with a dot are skipped, such as `.git` and the `..data` of a Kubernetes volume. */
+function readFolder(top: string, budget: DocumentBudget): DocumentNode {
   const read = (names: readonly string[]): DocumentNode => {
     const path = join(top, ...names)
     const found = statSync(path)
     if (!found.isFile() && !found.isDirectory()) throw new LineError(undefined, `${join(...names)} is no regular file`)
-    const value = found.isFile() ? contentOf(path, join(...names), found.size) : undefined
+    const value = found.isFile() ? readFileValue(path, join(...names), found.size) : undefined
     budget.spend(undefined, names.length, value)
     if (value !== undefined) return scalar(basename(path), 'text', value)
     const inside = readdirSync(path).filter((name) => !name.startsWith('.'))
@@ -209,10 +220,10 @@ function readFolder(top: string, budget: Budget): DocumentNode {
 }
 
 /** The exact bytes, with their line endings and byte-order mark. */
-function contentOf(path: string, name: string, size: number): string {
+function readFileValue(path: string, name: string, size: number): string {
   if (size > FILE_BYTES_MAX) throw new LineError(undefined, `${name} has more than ${FILE_BYTES_MAX} bytes`)
   const bytes = readBytes(path, FILE_BYTES_MAX)
-  // UTF-16 without a byte-order mark can pass for UTF-8.
+  // UTF-16 without a byte-order mark can be valid UTF-8, so zero bytes are rejected too.
   if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString()
   throw new LineError(
     undefined,
@@ -220,16 +231,16 @@ function contentOf(path: string, name: string, size: number): string {
   )
 }
 
-/** Keys that lie below the prefix already stay where they are. Otherwise the directory that was listed, or the root, becomes the prefix. */
-function placeDump({ entries, top }: Dump, given: string | undefined): Wanted {
+/** Keys that are already below the prefix keep their paths. Otherwise the dumped directory, or the root, is mapped to the prefix. */
+function dumpToKeys({ entries, top }: Dump, given: string | undefined): DesiredKeys {
   const common = top ?? commonDirectory(entries.all)
   const prefix = given ?? common
   const isWithin = prefix === '/' || common === prefix || common.startsWith(`${prefix}/`)
-  return placed(entries.all, isWithin ? prefix : (top ?? '/'), prefix)
+  return rebaseKeys(entries.all, isWithin ? prefix : (top ?? '/'), prefix)
 }
 
 /** The deepest directory that holds everything. */
-function commonDirectory(all: ReadonlyMap<string, Entry>): string {
+function commonDirectory(all: ReadonlyMap<string, KeyEntry>): string {
   const paths = [...all.keys()]
   let common = '/'
   for (const [at, path] of paths.entries()) {
@@ -240,7 +251,7 @@ function commonDirectory(all: ReadonlyMap<string, Entry>): string {
   return common
 }
 
-function placed(all: ReadonlyMap<string, Entry>, from: string, prefix: string): Wanted {
+function rebaseKeys(all: ReadonlyMap<string, KeyEntry>, from: string, prefix: string): DesiredKeys {
   const [head, base] = [from, prefix].map((path) => (path === '/' ? '' : path)) as [string, string]
   const below = [...all].filter(([path]) => path.startsWith(`${head}/`))
   return { prefix, keys: new Map(below.map(([path, entry]) => [base + path.slice(head.length), entry])) }

@@ -1,25 +1,27 @@
 /**
- * A flat document as a `.env` file.
+ * Writes a flat document as a `.env` file.
  *
- * Owns: that each reader of the dialect gets the text that is stored. dotenv knows no way to escape a quote or a dollar sign, so some
- * values have no spelling that it shares with shells.
+ * Every parser of the dialect must read back the stored text. dotenv cannot escape a quote or a dollar sign, so some values have no
+ * spelling that works for both dotenv and shells.
  */
 import type { DocumentNode } from '../../document/node.ts'
 import { type EnvDialect, readEnv } from './env.ts'
 import { ConfigError, LineError } from './errors.ts'
-import { shellWord } from './shell-word.ts'
+import { parseShellWord } from './shell-word.ts'
 
 export const SHELL_NAME = /^[A-Za-z_]\w*$/
-/** Such as `db.host`, which other readers take. A shell rejects the line, and expands nothing in it. */
+/** Names such as `db.host`, which other parsers accept. A shell rejects such a line, but expands nothing in it. */
 const INERT_NAME = /^[\p{L}\p{M}\p{N}_.,:/@-]+$/u
 
-/** @throws ConfigError, which quotes no value. */
+/** @throws ConfigError, whose message quotes no value. */
 export function writeEnv({ children }: DocumentNode, dialect: EnvDialect): string {
   const lines = children.map(({ name, text }) => {
-    const problem = problemOf(name, text, dialect)
-    if (problem === undefined) return `${name}=${quoted(text, dialect)}\n`
-    const able = (['shell', 'dotenv'] as const).filter((other) => problemOf(name, text, other) === undefined)
-    const advice = [...able, 'json'].map((format) => `--format ${format}`).join(' or ')
+    const problem = whyNotWritable(name, text, dialect)
+    if (problem === undefined) return `${name}=${quoteValue(text, dialect)}\n`
+    const usableDialects = (['shell', 'dotenv'] as const).filter(
+      (other) => whyNotWritable(name, text, other) === undefined,
+    )
+    const advice = [...usableDialects, 'json'].map((format) => `--format ${format}`).join(' or ')
     throw new ConfigError(
       'MUSTER_CONFIG_MISFIT',
       `"${name}" cannot be written as ${dialect}: ${problem}; use ${advice}, according to what reads the file`,
@@ -28,23 +30,23 @@ export function writeEnv({ children }: DocumentNode, dialect: EnvDialect): strin
   return lines.join('')
 }
 
-function quoted(text: string, dialect: EnvDialect): string {
+function quoteValue(text: string, dialect: EnvDialect): string {
   if (/^[\w.,:/@%+=-]*$/.test(text)) return text
   if (dialect === 'shell') return `'${text.replaceAll("'", "'\\''")}'`
   return /['\r]/.test(text) ? `"${text.replaceAll('\r', '\\r')}"` : `'${text}'`
 }
 
-function problemOf(name: string, text: string, dialect: EnvDialect): string | undefined {
-  const written = quoted(text, dialect)
+function whyNotWritable(name: string, text: string, dialect: EnvDialect): string | undefined {
+  const raw = quoteValue(text, dialect)
   if (text.includes('\0')) return 'no variable can hold the zero byte in its value'
   if (dialect !== 'dotenv') {
     if (!(dialect === 'shell' ? SHELL_NAME : INERT_NAME).test(name)) return 'a shell would take this name for a command'
     if (text.includes('\r')) return 'the carriage return in its value would be read as a line ending'
-    if (shellWord(written).value !== text)
+    if (parseShellWord(raw).value !== text)
       return 'its value has an apostrophe and one of $ ` " \\, which dotenv and a shell cannot quote alike'
   }
   try {
-    const [read] = readEnv(`${name}=${written}`, dialect).children
+    const [read] = readEnv(`${name}=${raw}`, dialect).children
     if (read?.name === name && read.text === text) return undefined
   } catch (error) {
     if (!(error instanceof LineError)) throw error

@@ -1,8 +1,7 @@
 /**
- * Whether a path is enough to say which change is to be reverted.
+ * Checks whether the path given to `muster revert` identifies the change to revert.
  *
- * Owns: the refusals. Whoever gives a path means the last thing that happened there. If an older change would be taken instead, they
- * have to give an index.
+ * A user who gives a path means the most recent change there. If an older change would be reverted instead, the user must give an index.
  */
 
 import { isForbidden } from '../../client/errors.ts'
@@ -15,38 +14,38 @@ import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/
 
 const PAGE_EVENTS_MAX = 1000
 
-/** @param newest What `newestChange` has found at the path. @throws RangeError; ClientError. */
-export async function demandRelated(
+/** @param newest The change that `newestChange` found at the path. @throws RangeError; ClientError. */
+export async function checkRevertPath(
   client: Keys,
   path: string,
   newest: ChangeJson,
-  warn: (sentence: string) => void,
+  warn: (message: string) => void,
 ): Promise<void> {
   const index = indexOf(newest)
-  const later = await laterChange(client, path, newest.transaction?.lastIndex ?? index)
+  const later = await describeLaterChange(client, path, newest.transaction?.lastIndex ?? index)
   if (later !== undefined)
     throw new RangeError(
       `nothing was written: after index ${index}, ${later}. Name the change that you mean: muster revert INDEX`,
     )
-  const outside = await keyOutside(client, path, index)
-  // Half a transaction would be a state that never existed.
+  const outside = await findKeyOutside(client, path, index)
+  // A transaction is reverted as a whole. Reverting half of it would create a state that never existed.
   if (outside !== undefined)
     warn(`that change also changed ${outside}, which is outside ${path}; a revert takes back all of it`)
 }
 
-async function keyOutside(client: Keys, path: string, index: number): Promise<string | undefined> {
+async function findKeyOutside(client: Keys, path: string, index: number): Promise<string | undefined> {
   const keys = (await client.planRevert(index)).flatMap(({ key, value, prevValue }) => {
-    // The directories and shapes above the path come and go with what is in it.
-    if (isShapeKey(key) && isWithin(parentOf(key), path)) return retyped(key, prevValue, value)
+    // The directories and shapes above the path are created and removed along with its contents.
+    if (isShapeKey(key) && isWithin(parentOf(key), path)) return keysWithChangedType(key, prevValue, value)
     return isWithin(key, path) && value === undefined ? [] : [key]
   })
   return keys.find((key) => !isWithin(path, key))
 }
 
-/** Describes a change of configuration that `newestChange` passes over, or cannot see. */
-async function laterChange(client: Keys, path: string, index: number): Promise<string | undefined> {
-  // Before the history, which then has every write that the listing shows.
-  const { top, shapeIndexes } = await listed(client, path)
+/** Describes a later change of configuration that `newestChange` skips or cannot see. */
+async function describeLaterChange(client: Keys, path: string, index: number): Promise<string | undefined> {
+  // List before reading the history, so that the history has every write that the listing shows.
+  const { top, shapeIndexes } = await listIfPermitted(client, path)
   const written = new Set<string | undefined>()
   for await (const event of eventsAfter(client, path, index)) {
     const { node, prevNode } = event
@@ -64,15 +63,15 @@ async function laterChange(client: Keys, path: string, index: number): Promise<s
   for (const [directory, modifiedIndex] of shapeIndexes) {
     const key = shapeKey(directory)
     for await (const event of modifiedIndex > index ? eventsAfter(client, key, index) : []) {
-      const found = retyped(key, event.prevNode?.value, event.node.value).find((one) => isWithin(path, one))
+      const found = keysWithChangedType(key, event.prevNode?.value, event.node.value).find((one) => isWithin(path, one))
       if (found !== undefined) return `${found} got another type at index ${indexOf(event)}`
     }
   }
   return undefined
 }
 
-/** A user with the right to a single key may list nothing. */
-async function listed(client: Keys, path: string): Promise<Pick<StoredDocument, 'top' | 'shapeIndexes'>> {
+/** A user with permission for a single key may not list anything. */
+async function listIfPermitted(client: Keys, path: string): Promise<Pick<StoredDocument, 'top' | 'shapeIndexes'>> {
   try {
     return await readStoredDocument(client, path, { mayHaveShape: () => false })
   } catch (error) {
@@ -81,7 +80,7 @@ async function listed(client: Keys, path: string): Promise<Pick<StoredDocument, 
   }
 }
 
-function retyped(key: string, before: string | undefined, after: string | undefined): string[] {
+function keysWithChangedType(key: string, before: string | undefined, after: string | undefined): string[] {
   return [...retypedPaths(decodeShape(before), decodeShape(after), parentOf(key))]
 }
 

@@ -1,7 +1,7 @@
 /**
- * Writes a plan as one transaction, unless somebody has changed the prefix since it was compared.
+ * Writes a plan as one transaction, unless the prefix has changed since it was compared.
  *
- * Owns: that condition, and finding out what became of a transaction whose answer was lost. Sending it again is safe, because the condition
+ * If the response is lost, the transaction is sent again, and the history shows whether it was applied. That is safe, because its condition
  * holds at most once.
  */
 
@@ -12,63 +12,64 @@ import { readStoredDocument, type StoredDocument } from '../../client/keys/docum
 import type { Keys } from '../../client/keys/keys.ts'
 import { isWithin, parentOf } from '../../document/node.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
-import { STORED_KEYS_MAX } from './bounds.ts'
 import { ConfigError } from './errors.ts'
-import { type Plan, planApply } from './plan.ts'
-import type { Wanted } from './source.ts'
+import { STORED_KEYS_MAX } from './limits.ts'
+import { type ApplyPlan, planApply } from './plan.ts'
+import type { DesiredKeys } from './source.ts'
 
-/** After so many answers that say nothing of its fate, the last is handed on. */
+/** After this many attempts with an unknown outcome, the last error is thrown. */
 const ATTEMPTS_MAX = 5
 const PAUSE_MS = { min: 200, max: 2_000 } as const
 
-type Client = Pick<Keys, 'get' | 'txn' | 'history'>
+type ApplyClient = Pick<Keys, 'get' | 'txn' | 'history'>
 
 export interface Comparison {
-  readonly wanted: Wanted
+  readonly wanted: DesiredKeys
   readonly stored: StoredDocument
   readonly prune: boolean
-  readonly plan: Plan
-  /** Further conditions. If one fails, `apply` throws `Overtaken`. */
+  readonly plan: ApplyPlan
+  /** Additional conditions. If one fails, `apply` throws `GuardFailedError`. */
   readonly guards?: readonly TxnCondition[]
 }
 
-export class Overtaken extends Error {}
+export class GuardFailedError extends Error {}
 
-export interface Made {
-  /** Of its last change. Each change takes one index. */
+export interface AppliedTxn {
+  /** The index of the transaction's last change. Each change takes one index. */
   readonly index: number
   readonly keys: readonly string[]
 }
 
 /** @throws ConfigError; ClientError. */
-export async function compare(client: Client, wanted: Wanted, prune: boolean): Promise<Comparison> {
-  const stored = await readStoredDocument(client, wanted.prefix, {
+export async function compare(client: ApplyClient, desired: DesiredKeys, prune: boolean): Promise<Comparison> {
+  const stored = await readStoredDocument(client, desired.prefix, {
     keysMax: STORED_KEYS_MAX,
-    hidden: [...wanted.keys.keys()].filter((key) => /\/_[^/]*$/.test(key)),
-    mayHaveShape: (directory) => prune || wanted.keys.has(directory),
+    hidden: [...desired.keys.keys()].filter((key) => /\/_[^/]*$/.test(key)),
+    mayHaveShape: (directory) => prune || desired.keys.has(directory),
   })
-  demandDirectory(wanted.prefix, stored)
-  return { wanted, stored, prune, plan: planApply(wanted, stored, prune) }
+  requireDirectory(desired.prefix, stored)
+  return { wanted: desired, stored, prune, plan: planApply(desired, stored, prune) }
 }
 
 /** @throws ConfigError */
-export function demandDirectory(prefix: string, { top }: StoredDocument): void {
+export function requireDirectory(prefix: string, { top }: StoredDocument): void {
   if (top !== undefined && top.dir !== true)
     throw new ConfigError('MUSTER_CONFIG_MISFIT', `${prefix} is a value, and a prefix has to be a directory`)
 }
 
 /**
- * Whoever may write the keys can apply them, even if rights or limits leave no room for a shape. `warn` hears of that.
+ * A user who may write the keys can apply them, even if permissions or limits prevent writing a shape. `warn` is called in that case.
  *
- * @returns the transaction; undefined: there was none or it is not known, and the store is what the file says. @throws ConfigError; ClientError.
+ * @returns the transaction. Undefined if none was needed or it could not be identified; the store matches the file in either case. @throws
+ * ConfigError; ClientError.
  */
 export async function apply(
-  client: Client,
+  client: ApplyClient,
   comparison: Comparison,
   note: string,
-  warn?: (sentence: string) => void,
-): Promise<Made | undefined> {
-  const { wanted, plan } = comparison
+  warn?: (message: string) => void,
+): Promise<AppliedTxn | undefined> {
+  const { wanted: desired, plan } = comparison
   if (plan.changes.length > TRANSACTION_LIMITS.changesMax) {
     const problem = `${plan.changes.length} changes are more than the ${TRANSACTION_LIMITS.changesMax} of one transaction`
     throw new ConfigError('MUSTER_CONFIG_MISFIT', `${problem}; apply it in parts, or use muster import`)
@@ -78,18 +79,18 @@ export async function apply(
   } catch (error) {
     const isRefusal = error instanceof ApiError && error.definite && [400, 401, 413].includes(error.status)
     if (!isRefusal || plan.shapeChanges.length === 0) throw error
-    const inside = plan.shapeChanges.filter(({ key }) => isWithin(wanted.prefix, key))
+    const inside = plan.shapeChanges.filter(({ key }) => isWithin(desired.prefix, key))
     const shapeChanges = inside.length < plan.shapeChanges.length ? inside : []
     if (plan.changes.length + shapeChanges.length === 0 && !plan.lacksOnlyShape) throw error
-    const made = await apply(client, { ...comparison, plan: { ...plan, shapeChanges } }, note, warn)
+    const applied = await apply(client, { ...comparison, plan: { ...plan, shapeChanges } }, note, warn)
     const left = plan.shapeChanges.filter((change) => !shapeChanges.includes(change)).map(({ key }) => parentOf(key))
     warn?.(`the keys are written, but the lists, order and types of ${left.join(', ')} are not: ${error.message}`)
-    return made
+    return applied
   }
 }
 
-async function commit(client: Client, comparison: Comparison, note: string): Promise<Made | undefined> {
-  const { wanted, stored, prune, plan } = comparison
+async function commit(client: ApplyClient, comparison: Comparison, note: string): Promise<AppliedTxn | undefined> {
+  const { wanted: desired, stored, prune, plan } = comparison
   const own = conditionsOf(comparison)
   const guards = comparison.guards?.slice(0, Math.max(0, TRANSACTION_LIMITS.unchangedMax - own.length)) ?? []
   const conditions = [...guards, ...own]
@@ -97,9 +98,9 @@ async function commit(client: Client, comparison: Comparison, note: string): Pro
     const prevIndex = stored.shapeIndexes.get(parentOf(key))
     conditions.push(prevIndex === undefined ? { key, prevExist: false } : { key, prevIndex })
   }
-  const room = TRANSACTION_LIMITS.changesMax - plan.changes.length - plan.shapeChanges.length
-  let emptied = plan.emptied.slice(0, Math.max(0, room))
-  for (let lost = 0; ; ) {
+  const capacity = TRANSACTION_LIMITS.changesMax - plan.changes.length - plan.shapeChanges.length
+  let emptied = plan.emptied.slice(0, Math.max(0, capacity))
+  for (let lostResponses = 0; ; ) {
     // Shapes come last: the history shows one only if it is the first change of its transaction.
     const changes = [
       ...plan.changes,
@@ -113,16 +114,16 @@ async function commit(client: Client, comparison: Comparison, note: string): Pro
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       if (error instanceof TxnError && error.part === 'condition') {
-        if (lost === 0 && error.position < guards.length) throw new Overtaken()
-        if (lost > 0 && (await compare(client, wanted, prune)).plan.differences.length === 0)
-          return madeAt(client, keys, stored.index, note)
+        if (lostResponses === 0 && error.position < guards.length) throw new GuardFailedError()
+        if (lostResponses > 0 && (await compare(client, desired, prune)).plan.differences.length === 0)
+          return findAppliedTxn(client, keys, stored.index, note)
         const outcome =
-          lost > 0
+          lostResponses > 0
             ? 'An earlier attempt got no answer: look at muster history'
             : 'Nothing was written; run the command again'
         throw new ConfigError(
           'MUSTER_CONFIG_CHANGED',
-          `somebody has changed ${wanted.prefix} since it was compared. ${outcome}`,
+          `somebody has changed ${desired.prefix} since it was compared. ${outcome}`,
         )
       }
       const occupied =
@@ -130,28 +131,33 @@ async function commit(client: Client, comparison: Comparison, note: string): Pro
           ? emptied[error.position - plan.changes.length]
           : undefined
       if (occupied !== undefined) emptied = emptied.filter((key) => !`${occupied}/`.startsWith(`${key}/`))
-      else if (error.definite || ++lost === ATTEMPTS_MAX) throw error
-      else await pause(backoffMs(lost, PAUSE_MS.max, PAUSE_MS.min))
+      else if (error.definite || ++lostResponses === ATTEMPTS_MAX) throw error
+      else await pause(backoffMs(lostResponses, PAUSE_MS.max, PAUSE_MS.min))
     }
   }
 }
 
-/** Finds a transaction whose answer was lost, so that it can still be taken back. */
-async function madeAt(client: Client, keys: readonly string[], after: number, note: string): Promise<Made | undefined> {
+/** Finds a transaction whose response was lost, so that it can still be reverted. */
+async function findAppliedTxn(
+  client: ApplyClient,
+  keys: readonly string[],
+  after: number,
+  note: string,
+): Promise<AppliedTxn | undefined> {
   const page = await client.history(keys[0] as string, { limit: 1, quorum: true }).catch(() => undefined)
-  const made = page?.events[0]?.transaction
-  return made !== undefined && made.firstIndex > after && (made.note ?? '') === note
-    ? { index: made.lastIndex, keys }
+  const applied = page?.events[0]?.transaction
+  return applied !== undefined && applied.firstIndex > after && (applied.note ?? '') === note
+    ? { index: applied.lastIndex, keys }
     : undefined
 }
 
-/** Something is always being written somewhere below the root. There only the directories that the plan touches are guarded. */
-function conditionsOf({ wanted, stored, plan }: Comparison): readonly TxnCondition[] {
+/** Some key below the root is always being written. So for the prefix `/`, only the top-level keys that the plan touches are guarded. */
+function conditionsOf({ wanted: desired, stored, plan }: Comparison): readonly TxnCondition[] {
   const unchanged = (key: string, exists: boolean): TxnCondition =>
     exists ? { key, unchangedSince: stored.index } : { key, prevExist: false }
   const tops = new Set(plan.changes.map(({ key }) => `/${key.split('/')[1]}`))
   const existing = [...tops].filter((key) => stored.keys.has(key))
-  if (wanted.prefix !== '/' || existing.length > TRANSACTION_LIMITS.unchangedMax)
-    return [unchanged(wanted.prefix, stored.top !== undefined)]
+  if (desired.prefix !== '/' || existing.length > TRANSACTION_LIMITS.unchangedMax)
+    return [unchanged(desired.prefix, stored.top !== undefined)]
   return [...tops].map((key) => unchanged(key, stored.keys.has(key)))
 }

@@ -1,45 +1,45 @@
-/** The value of an assignment as `sh` and `bash` read it, where that is mere text. */
-import { LongText } from './long-text.ts'
+/** Parses the value of an assignment as `sh` and `bash` do, if it is literal text. */
+import { StringBuilder } from './string-builder.ts'
 
 export interface ShellWord {
-  /** Undefined: a shell would expand something, run something, or fail. */
+  /** Undefined if a shell would expand something, run something, or fail. */
   readonly value: string | undefined
-  /** As it stands in the file, up to the end of its last line. Without a value, as far as it was read. */
-  readonly written: string
+  /** The source text, up to the end of its last line. If `value` is undefined, only the part that was parsed. */
+  readonly raw: string
 }
 
-/** Characters that stand for themselves, by the quote that is open. */
+/** Matches literal characters, keyed by the quote that is open. */
 const PLAIN: Readonly<Record<string, RegExp>> = { '': /[^ \t\n;&|<>()$`~'"\\]+/y, '"': /[^$`"\\]+/y, "'": /[^']+/y }
-/** Before anything else, a dollar sign stands for itself. */
+/** A dollar sign followed by any other character is literal. */
 const EXPANSION = /^(`|\$([\w{([@*#?$!-]|\\\n))/
 const SPECIAL_UNQUOTED = /^([;&|<>()]|\$['"])/
 const REST_OF_LINE = /[ \t]*(?:;[ \t]*)?(?:#[^\n]*)?(?=\n|$)/y
 
-/** @param start Just behind the equals sign. */
-export function shellWord(text: string, start = 0): ShellWord {
-  const value = new LongText()
+/** @param start The position just after the equals sign. */
+export function parseShellWord(text: string, start = 0): ShellWord {
+  const value = new StringBuilder()
   let [quote, last, at] = ['', '', start]
-  const take = (piece: string, writtenChars: number): void => {
+  const take = (piece: string, rawChars: number): void => {
     value.add(piece)
     last = piece || last
-    at += writtenChars
+    at += rawChars
   }
   while (at < text.length && (quote !== '' || !' \t\n;'.includes(text.charAt(at)))) {
     const char = text.charAt(at)
     const plainChars = charsMatched(PLAIN[quote] as RegExp, text, at)
     if (plainChars !== undefined) take(text.slice(at, at + plainChars), plainChars)
-    else if (char === '\\') take(unescaped(text.charAt(at + 1), quote), 2)
+    else if (char === '\\') take(decodeEscape(text.charAt(at + 1), quote), 2)
     else if (`'"`.includes(char)) {
       quote = quote === '' ? char : ''
       at += 1
-    } else if (isActive(text.slice(at, at + 3), quote, last))
-      return { value: undefined, written: text.slice(start, at) }
+    } else if (isShellSyntax(text.slice(at, at + 3), quote, last))
+      return { value: undefined, raw: text.slice(start, at) }
     else take(char, 1)
   }
   const restChars = quote === '' ? charsMatched(REST_OF_LINE, text, at) : undefined
   return {
     value: restChars === undefined ? undefined : String(value),
-    written: text.slice(start, at + (restChars ?? 0)),
+    raw: text.slice(start, at + (restChars ?? 0)),
   }
 }
 
@@ -48,13 +48,13 @@ function charsMatched(sticky: RegExp, text: string, at: number): number | undefi
   return sticky.test(text) ? sticky.lastIndex - at : undefined
 }
 
-function unescaped(char: string, quote: string): string {
+function decodeEscape(char: string, quote: string): string {
   if (char === '\n') return ''
   return quote === '' || '$`"\\'.includes(char) ? char : `\\${char}`
 }
 
 /** @param before The end of the value so far. */
-function isActive(ahead: string, quote: string, before: string): boolean {
+function isShellSyntax(ahead: string, quote: string, before: string): boolean {
   if (EXPANSION.test(ahead)) return true
   const isHome = ahead.startsWith('~') && (before === '' || before.endsWith(':'))
   return quote === '' && (isHome || SPECIAL_UNQUOTED.test(ahead))

@@ -1,13 +1,14 @@
 /**
- * A JSON file as a document.
+ * Parses a JSON file into a document.
  *
- * `JSON.parse` judges the syntax. It would turn 1.10 into 1.1 and keep the last of two equal names, so the text is then walked token by token.
+ * `JSON.parse` checks the syntax. It would turn 1.10 into 1.1 and keep only the last of two equal names, so the text is then read again
+ * token by token.
  */
 import { collection, type DocumentNode, scalar } from '../../document/node.ts'
 import { typeInYaml } from '../../document/scalars.ts'
 import { JsonTokens } from '../../platform/json-tokens.ts'
-import { Budget, noteName, TOKENS_MAX, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
+import { addUniqueName, DocumentBudget, TOKENS_MAX, tooManyError } from './limits.ts'
 
 /** A dump takes a dozen tokens for a key. */
 const JSON_TOKENS_MAX = 2 * TOKENS_MAX
@@ -15,22 +16,25 @@ const JSON_TOKENS_MAX = 2 * TOKENS_MAX
 /** @throws LineError */
 export function parseJson(text: string): unknown {
   const tokens = new JsonTokens(text)
-  if (tokens.hasMoreThan(JSON_TOKENS_MAX)) throw tooMany(tokens.line, JSON_TOKENS_MAX, 'tokens')
+  if (tokens.hasMoreThan(JSON_TOKENS_MAX)) throw tooManyError(tokens.line, JSON_TOKENS_MAX, 'tokens')
   try {
     return JSON.parse(text)
   } catch (error) {
     const { message } = error as SyntaxError
     const [, problem, line] = /^(.*?)(?: in JSON)? at position \d+ \(line (\d+)/s.exec(message) ?? []
     throw new LineError(
-      line === undefined ? lineOfFault(text) : Number(line),
+      line === undefined ? findErrorLine(text) : Number(line),
       'this is not JSON',
       problem ?? message.replace(/, (\.\.\.)?".*/s, ''),
     )
   }
 }
 
-/** V8 gives no position for an unexpected token. It is on the last line of the shortest beginning that has the same fault. */
-function lineOfFault(text: string): number {
+/**
+ * V8 gives no position for an unexpected token. A binary search finds the shortest prefix with the same error, and the token is on its last
+ * line.
+ */
+function findErrorLine(text: string): number {
   const lines = text.split('\n')
   let [low, high] = [1, lines.length]
   while (low < high) {
@@ -46,9 +50,9 @@ function lineOfFault(text: string): number {
   return low
 }
 
-/** @param text has passed `parseJson`. @throws LineError */
+/** @param text Must have passed `parseJson`. @throws LineError */
 export function readJson(text: string): DocumentNode {
-  const budget = new Budget()
+  const budget = new DocumentBudget()
   const tokens = new JsonTokens(text)
   const read = (name: string, token: string, depth: number): DocumentNode => {
     const value: string = token.startsWith('"') ? JSON.parse(token) : token
@@ -60,7 +64,7 @@ export function readJson(text: string): DocumentNode {
       if (token === '[') children.push(read(String(children.length), next, depth + 1))
       else {
         const field: string = JSON.parse(next)
-        noteName(seen, field, tokens.line)
+        addUniqueName(seen, field, tokens.line)
         children.push(read(field, tokens.next(), depth + 1))
       }
     }

@@ -1,26 +1,26 @@
 /**
- * The JSON that other tools write of a store: a recursive v2 listing, the arrays of etcd-dump and `consul kv export`, and the console's export.
+ * Reads store dumps in JSON: a recursive v2 listing, the arrays of etcd-dump and `consul kv export`, and the console's export.
  *
- * Owns: telling them from a nested configuration, and from each other.
+ * It distinguishes them from ordinary nested configuration, and from each other.
  */
 
 import { decodeShape, isShapeKey } from '../../document/shape.ts'
 import { isRecord } from '../../platform/schema.ts'
-import { Entries, type Entry } from './entries.ts'
+import { KeyEntries, type KeyEntry } from './entries.ts'
 import { LineError } from './errors.ts'
 
-type Fields = Readonly<Record<string, unknown>>
+type JsonObject = Readonly<Record<string, unknown>>
 
 export interface Dump {
-  /** By their whole paths in the store that they came from. */
-  readonly entries: Entries
-  /** The directory that was listed, where the file says so. */
+  /** Keyed by the full path in the original store. */
+  readonly entries: KeyEntries
+  /** The directory that was listed, if the file records it. */
   readonly top: string | undefined
 }
 
-/** Undefined: it is none. @throws LineError */
+/** Returns undefined if the JSON is not a dump. @throws LineError */
 export function readDump(json: unknown): Dump | undefined {
-  const entries = new Entries()
+  const entries = new KeyEntries()
   if (Array.isArray(json)) {
     const isItem = (item: unknown): boolean =>
       isRecord(item) &&
@@ -36,51 +36,51 @@ export function readDump(json: unknown): Dump | undefined {
   const pending: unknown[] = [json['node']]
   for (const [at, node] of pending.entries()) {
     addItem(entries, node, at)
-    const { nodes } = node as Fields
+    const { nodes } = node as JsonObject
     if (Array.isArray(nodes)) for (const child of nodes) pending.push(child)
   }
   return { entries, top: dir === true ? String(key) : undefined }
 }
 
-function addItem(entries: Entries, item: unknown, at: number): void {
-  const { key, value, dir, ttl, flags } = isRecord(item) ? item : ({} as Fields)
+function addItem(entries: KeyEntries, item: unknown, at: number): void {
+  const { key, value, dir, ttl, flags } = isRecord(item) ? item : ({} as JsonObject)
   if (dir === true && (key === undefined || key === '/')) return
   const isConsul = flags !== undefined
   const isDirectory = dir === true || (isConsul && String(key).endsWith('/'))
   if (typeof key !== 'string' || (!isDirectory && typeof value !== 'string')) {
     throw new LineError(undefined, `item ${at + 1} is not a key with a value, as etcd and Consul write them`)
   }
-  // One that had expired when it was listed.
+  // Skip a key that had already expired when it was listed.
   if (typeof ttl === 'number' && ttl < 0) return
-  const text = isDirectory ? undefined : isConsul ? decoded(key, value as string) : (value as string)
+  const text = isDirectory ? undefined : isConsul ? decodeBase64Text(key, value as string) : (value as string)
   entries.add(key, { value: text, ttl: typeof ttl === 'number' && ttl > 0 ? Math.ceil(ttl) : undefined })
 }
 
-function decoded(key: string, base64: string): string {
+function decodeBase64Text(key: string, base64: string): string {
   try {
     const bytes = Buffer.from(base64, 'base64')
     if (bytes.toString('base64') === base64)
       return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
   } catch {
-    // Said below.
+    // The error is thrown below.
   }
   throw new LineError(undefined, `the value of "${key}" is not text in base64; the v2 API holds only text`)
 }
 
 /**
- * The console writes one flat object. It differs from any other JSON only where it has an empty directory, `"name/": null`, or a key that
- * expires, `{"value": "…", "ttl": 30}`. Undefined: the file has something that the console does not write.
+ * The console exports one flat object. It differs from ordinary JSON only in an empty directory, `"name/": null`, and a key with a TTL,
+ * `{"value": "…", "ttl": 30}`. Returns undefined if the file has anything that the console does not write.
  */
-export function readConsoleExport(json: Fields): Entries | undefined {
+export function readConsoleExport(json: JsonObject): KeyEntries | undefined {
   const all = Object.entries(json).map(([name, value]) => [name, consoleEntry(name, value)] as const)
   if (all.some(([, entry]) => entry === undefined)) return undefined
-  const entries = new Entries()
-  for (const [name, entry] of all) entries.add(name, entry as Entry)
+  const entries = new KeyEntries()
+  for (const [name, entry] of all) entries.add(name, entry as KeyEntry)
   return entries
 }
 
-/** The console could have written it, and would mean something else by it than ordinary JSON does. */
-export function mayBeFromConsole(json: Fields): boolean {
+/** Whether the file could be a console export that would have a different meaning as ordinary JSON. */
+export function mayBeFromConsole(json: JsonObject): boolean {
   const all = Object.entries(json)
   return (
     all.every(([name, value]) => consoleEntry(name, value) !== undefined) &&
@@ -89,23 +89,23 @@ export function mayBeFromConsole(json: Fields): boolean {
 }
 
 /**
- * A DNS record has a value and a TTL too, and a setting must never expire by a guess. So there has to be another sign of the console: a shape, an
- * empty directory, or a path as a name in a file with exactly its layout.
+ * A DNS record also has a value and a TTL, and a wrong guess must never make a setting expire. So a console export needs another sign: a
+ * shape, an empty directory, or a name that is a path in a file with exactly the console's formatting.
  */
-export function isFromConsole(json: Fields, text: string): boolean {
+export function isFromConsole(json: JsonObject, text: string): boolean {
   if (hasShape(json) || Object.entries(json).some(([name, value]) => value === null && /^[^/].*\/$/s.test(name)))
     return true
   return Object.keys(json).some((name) => name.indexOf('/') > 0) && text.trim() === JSON.stringify(json, undefined, 2)
 }
 
-function hasShape(json: Fields): boolean {
+function hasShape(json: JsonObject): boolean {
   return Object.keys(json).some((name) => isShapeKey(`/${name}`) && decodeShape(String(json[name])) !== undefined)
 }
 
-function consoleEntry(name: string, given: unknown): Entry | undefined {
+function consoleEntry(name: string, given: unknown): KeyEntry | undefined {
   if (typeof given === 'string') return { value: given }
   if (given === null) return name.length > 1 && name.endsWith('/') ? { value: undefined } : undefined
-  const { value, ttl, ...others } = isRecord(given) ? given : ({} as Fields)
+  const { value, ttl, ...others } = isRecord(given) ? given : ({} as JsonObject)
   const isExpiring = typeof value === 'string' && Number.isSafeInteger(ttl) && Object.keys(others).length === 0
   return isExpiring ? { value, ttl: Math.max(1, ttl as number) } : undefined
 }

@@ -1,7 +1,7 @@
 /**
- * A document as a file that `source.ts` reads back to the same document.
+ * Writes a document as a file that `source.ts` parses back to the same document.
  *
- * Owns: that it does: the text is read back before it is handed out.
+ * The text is parsed again before it is returned, to verify that.
  */
 import { jsonOf } from '../../document/json.ts'
 import { type DocumentNode, isCollection } from '../../document/node.ts'
@@ -9,14 +9,14 @@ import { formatScalar, type TypedFormat } from '../../document/scalars.ts'
 import { yamlOf } from '../../document/yaml.ts'
 import type { EnvDialect } from './env.ts'
 import { ConfigError, LineError } from './errors.ts'
-import { type Format, readText } from './source.ts'
+import { type FileFormat, readText } from './source.ts'
 import { writeEnv } from './write-env.ts'
 
-export type ExportFormat = Format | EnvDialect
+export type ExportFormat = FileFormat | EnvDialect
 
-/** For each format the ways to write it, the most readable first. */
+/** The writers to try for each format, the most readable first. */
 const WRITERS: Readonly<Record<ExportFormat, readonly ((top: DocumentNode) => string)[]>> = {
-  // With the layout of the console, some documents would pass for its export.
+  // When indented like the console's export, some documents would be mistaken for one.
   json: [(top) => `${jsonOf(top, '\n')}\n`, (top) => `${jsonOf(top)}\n`],
   yaml: [(top) => yamlOf(top, true), (top) => yamlOf(top, false)],
   toml: [(top) => tomlTable(top, []).trimStart()],
@@ -26,7 +26,10 @@ const WRITERS: Readonly<Record<ExportFormat, readonly ((top: DocumentNode) => st
   properties: [
     ({ children }) =>
       children
-        .map(({ name, text }) => `${escaped(name).replace(/[ =:#!]/g, '\\$&')}=${escaped(text).replace(/^ /, '\\ ')}\n`)
+        .map(
+          ({ name, text }) =>
+            `${escapeProperty(name).replace(/[ =:#!]/g, '\\$&')}=${escapeProperty(text).replace(/^ /, '\\ ')}\n`,
+        )
         .join(''),
   ],
 }
@@ -41,7 +44,7 @@ export function writeDocument(prefix: string, document: DocumentNode, format: Ex
     )
   for (const write of WRITERS[format]) {
     const text = write(document)
-    if (readsBack(text, format, document)) return text
+    if (roundTrips(text, format, document)) return text
   }
   throw new ConfigError(
     'MUSTER_CONFIG_MISFIT',
@@ -53,7 +56,7 @@ function isTyped(format: ExportFormat): format is TypedFormat {
   return format === 'yaml' || format === 'json' || format === 'toml'
 }
 
-function readsBack(text: string, format: ExportFormat, document: DocumentNode): boolean {
+function roundTrips(text: string, format: ExportFormat, document: DocumentNode): boolean {
   const typed = isTyped(format) ? format : undefined
   const isSame = (ours: DocumentNode, read: DocumentNode): boolean => {
     const { type, text } = isCollection(ours) ? ours : formatScalar(ours, typed)
@@ -72,7 +75,10 @@ function readsBack(text: string, format: ExportFormat, document: DocumentNode): 
   }
 }
 
-/** The library would respell numbers and move tables to the end. Here a table that has a value behind it is written inline. */
+/**
+ * Written by hand, because the library would reformat numbers and move tables to the end. Here a table that is followed by a value is
+ * written inline.
+ */
 function tomlTable({ children }: DocumentNode, above: readonly string[]): string {
   const isTable = ({ type }: DocumentNode): boolean => type === 'map'
   const isSection = (node: DocumentNode): boolean =>
@@ -106,8 +112,8 @@ function tomlString(text: string): string {
   return JSON.stringify(text).replaceAll('\x7f', '\\u007f')
 }
 
-/** In ASCII, which Java reads alike in every encoding. */
-function escaped(text: string): string {
+/** Escapes to ASCII, which Java reads the same in every encoding. */
+function escapeProperty(text: string): string {
   return text
     .replaceAll('\\', '\\\\')
     .replaceAll('\n', '\\n')

@@ -1,7 +1,7 @@
 /**
- * What applying a file does to the shapes in the store.
+ * Plans the changes to shapes when a file is applied. A shape is the hidden key that records a document's lists, order and types.
  *
- * Owns: keeping what the file does not mention, and that documents which lie inside each other say the same of the keys that they share.
+ * Parts of a shape that the file does not mention are kept. The shapes of nested documents stay consistent for the keys that they share.
  */
 import type { TxnChange } from '../../client/keys/changes.ts'
 import type { StoredDocument } from '../../client/keys/document.ts'
@@ -18,25 +18,25 @@ import {
 } from '../../document/node.ts'
 import { formatScalar } from '../../document/scalars.ts'
 import { encodeShape, hiddenPaths, nodeAt, type Shapes, shapeAt, shapeKey } from '../../document/shape.ts'
-import type { Wanted } from './source.ts'
+import type { DesiredKeys } from './source.ts'
 
 /** The nodes of a document, by the paths of their keys. */
-export type Nodes = ReadonlyMap<string, DocumentNode>
+export type NodesByPath = ReadonlyMap<string, DocumentNode>
 
 export interface ShapePlan {
   readonly changes: readonly TxnChange[]
-  /** What changes although no value says so, by path. */
+  /** Describes, by path, the changes that no value shows. */
   readonly remarks: ReadonlyMap<string, string>
 }
 
 const TYPE_WORDS: Readonly<Record<string, string>> = { bare: 'unquoted text' }
 
-/** A value that the file spells as an export would is no change: JSON has to write YAML's `~` as `null`. */
-export function keepSpellings(wanted: Wanted, present: Nodes): Wanted {
-  const { prefix, format } = wanted
-  if (wanted.document === undefined) return wanted
-  const keys = new Map(wanted.keys)
-  const document = mapTree(wanted.document, prefix, (given, path) => {
+/** A value that the file spells as an export would spell it is not a change. For example, JSON has to write YAML's `~` as `null`. */
+export function keepSpellings(desired: DesiredKeys, present: NodesByPath): DesiredKeys {
+  const { prefix, format } = desired
+  if (desired.document === undefined) return desired
+  const keys = new Map(desired.keys)
+  const document = mapTree(desired.document, prefix, (given, path) => {
     const old = present.get(path)
     if (old === undefined) return given
     const node = format === 'yaml' || old.name !== given.name ? given : { ...given, isNameBare: old.isNameBare }
@@ -45,28 +45,28 @@ export function keepSpellings(wanted: Wanted, present: Nodes): Wanted {
     keys.set(path, { value: old.text })
     return { ...node, type: old.type, text: old.text }
   })
-  return { ...wanted, keys, document: document as DocumentNode }
+  return { ...desired, keys, document: document as DocumentNode }
 }
 
-export interface Outcome {
-  /** The prefix and its keys without a TTL, once the file is applied. */
+export interface KeyPlan {
+  /** The prefix and its keys without a TTL, after the file is applied. */
   readonly keys: KeyValues
   readonly changesKeys: boolean
   readonly prune: boolean
 }
 
-export function planShapes(wanted: Wanted, stored: StoredDocument, outcome: Outcome): ShapePlan {
-  const { prefix, document } = wanted
-  const shapes = shapesAfter(wanted, stored.shapes, outcome)
-  const remarks = remarksOn(prefix, outcome.keys, stored.shapes, shapes)
+export function planShapes(desired: DesiredKeys, stored: StoredDocument, keyPlan: KeyPlan): ShapePlan {
+  const { prefix, document } = desired
+  const shapes = shapesAfter(desired, stored.shapes, keyPlan)
+  const remarks = describeShapeChanges(prefix, keyPlan.keys, stored.shapes, shapes)
   const known = new Set([...stored.shapes].flatMap(([directory, shape]) => [...hiddenPaths(shape, directory)]))
   for (const path of document === undefined ? [] : hiddenPaths(document, prefix))
     if (!known.has(path)) remarks.set(path, 'now a part of the document')
-  if (remarks.size === 0 && !outcome.changesKeys) return { changes: [], remarks }
+  if (remarks.size === 0 && !keyPlan.changesKeys) return { changes: [], remarks }
   const changes = [...new Set([...shapes.keys(), ...stored.shapes.keys()])].flatMap((directory): TxnChange[] => {
     const [before, value] = [stored.shapes.get(directory), shapes.get(directory)].map((one) => one && encodeShape(one))
-    // A dump may bring its own.
-    if (before === value || wanted.keys.has(shapeKey(directory))) return []
+    // A dump may contain its own shape key.
+    if (before === value || desired.keys.has(shapeKey(directory))) return []
     return [
       value === undefined
         ? { action: 'delete', key: shapeKey(directory) }
@@ -76,7 +76,7 @@ export function planShapes(wanted: Wanted, stored: StoredDocument, outcome: Outc
   return { changes, remarks }
 }
 
-function shapesAfter({ prefix, document }: Wanted, before: Shapes, { keys, prune }: Outcome): Shapes {
+function shapesAfter({ prefix, document }: DesiredKeys, before: Shapes, { keys, prune }: KeyPlan): Shapes {
   const shapes = new Map(
     [...before].filter(([path]) => !isWithin(prefix, path) || (keys.has(path) && keys.get(path) === undefined)),
   )
@@ -86,7 +86,7 @@ function shapesAfter({ prefix, document }: Wanted, before: Shapes, { keys, prune
     const node = given.get(directory)
     if (node === undefined) continue
     const old = prune ? undefined : shapeAt(before, directory)
-    shapes.set(directory, old === undefined ? node : combined(old, node, directory, keys))
+    shapes.set(directory, old === undefined ? node : mergeShapes(old, node, directory, keys))
   }
   const { type, children } = shapes.get(prefix) as DocumentNode
   for (const [directory, outer] of before) {
@@ -97,11 +97,11 @@ function shapesAfter({ prefix, document }: Wanted, before: Shapes, { keys, prune
   return shapes
 }
 
-/** The file's shape, and the old one for the keys that stay beside it. */
-function combined(old: DocumentNode, given: DocumentNode, directory: string, keys: KeyValues): DocumentNode {
+/** Merges the file's shape with the old shape of the keys that the file does not replace. */
+function mergeShapes(old: DocumentNode, given: DocumentNode, directory: string, keys: KeyValues): DocumentNode {
   const known = new Map(walk(old, directory))
   const own = byName(given)
-  // A flat file that sets `db/host` means the `host` in `db`, if the document has one.
+  // In a flat file, `db/host` refers to `host` inside `db`, if the document has such a node.
   const isPath = (node: DocumentNode, path: string): boolean =>
     !isCollection(node) &&
     node.key.includes('/') &&
@@ -114,22 +114,25 @@ function combined(old: DocumentNode, given: DocumentNode, directory: string, key
     const isRenamed = path !== directory && node.children.length === 0 && (claims.get(path) ?? node).name !== node.name
     return keys.has(path) && !isRenamed ? node : undefined
   })
-  return interleaved(staying, named)
+  return mergeOrder(staying, named)
 }
 
-/** The file orders its own names, and the others keep their places. So two files for one prefix do not keep undoing each other's order. */
-function interleaved(old: DocumentNode | undefined, given: DocumentNode): DocumentNode {
+/**
+ * The file determines the order of its own names, and other names keep their positions. So two files for one prefix do not keep undoing
+ * each other's order.
+ */
+function mergeOrder(old: DocumentNode | undefined, given: DocumentNode): DocumentNode {
   if (old?.type !== 'map' || given.type !== 'map') return given
   const [before, now] = [byName(old), byName(given)]
-  const own = given.children.map((child) => interleaved(before.get(child.name), child)).values()
+  const own = given.children.map((child) => mergeOrder(before.get(child.name), child)).values()
   const children = old.children.map((child) => (now.has(child.name) ? (own.next().value as DocumentNode) : child))
   return { ...given, children: [...children, ...own] }
 }
 
-/** Compares what the same keys come to with the old shapes and with the new ones. */
-function remarksOn(prefix: string, keys: KeyValues, before: Shapes, after: Shapes): Map<string, string> {
+/** Compares the documents that the same keys form with the old shapes and with the new ones. */
+function describeShapeChanges(prefix: string, keys: KeyValues, before: Shapes, after: Shapes): Map<string, string> {
   const remarks = new Map<string, string>()
-  const nodesWith = (shapes: Shapes): Nodes => new Map(walk(assemble(prefix, keys, shapes), prefix))
+  const nodesWith = (shapes: Shapes): NodesByPath => new Map(walk(assemble(prefix, keys, shapes), prefix))
   const [old, now] = [nodesWith(before), nodesWith(after)]
   const names = ({ children }: DocumentNode): string =>
     JSON.stringify(children.map((one) => [one.name, one.isNameBare]))

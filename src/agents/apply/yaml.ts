@@ -1,4 +1,4 @@
-/** The documents of a YAML file. The failsafe schema hands on each scalar as it was written. */
+/** Parses the documents of a YAML file. The failsafe schema keeps the source text of each scalar. */
 import {
   type Document,
   isAlias,
@@ -14,16 +14,25 @@ import {
 import { collection, DEPTH_MAX, type DocumentNode, type NodeType, scalar } from '../../document/node.ts'
 import { typeInYaml } from '../../document/scalars.ts'
 import { withoutStackTraces, yamlTokens } from '../../platform/yaml-tokens.ts'
-import { Budget, countOf, KEYS_MAX, noteName, QUOTED_CHARS_MAX, TOKENS_MAX, tooDeep, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
+import {
+  addUniqueName,
+  countOf,
+  DocumentBudget,
+  KEYS_MAX,
+  QUOTED_CHARS_MAX,
+  TOKENS_MAX,
+  tooDeepError,
+  tooManyError,
+} from './limits.ts'
 
-/** These say nothing that a document cannot hold. */
+/** The tags whose meaning a document can represent. */
 const PLAIN_TAGS = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|seq)$/
 const DOCUMENTS_MAX = 1000
 
-/** Without those that are empty. @throws LineError */
+/** Empty documents are left out. @throws LineError */
 export function readYamlDocuments(text: string): readonly DocumentNode[] {
-  refuseHuge(text)
+  checkLimits(text)
   const lines = new LineCounter()
   const options = { schema: 'failsafe', lineCounter: lines, prettyErrors: false, uniqueKeys: false }
   const reader = new YamlReader(lines)
@@ -32,28 +41,28 @@ export function readYamlDocuments(text: string): readonly DocumentNode[] {
   )
 }
 
-function refuseHuge(text: string): void {
+function checkLimits(text: string): void {
   let [tokens, keys, depth, documents, quoted] = [0, 0, 0, 0, 0]
   for (const { type, source, line } of yamlTokens(text)) {
-    if (/^flow-.*-start/.test(type) && ++depth > DEPTH_MAX + 1) throw tooDeep(line)
+    if (/^flow-.*-start/.test(type) && ++depth > DEPTH_MAX + 1) throw tooDeepError(line)
     if (/^flow-.*-end/.test(type)) depth -= 1
-    if (type === 'doc-mode' && ++documents > DOCUMENTS_MAX) throw tooMany(line, DOCUMENTS_MAX, 'documents')
-    if (/-ind$|^comma$/.test(type) && ++keys > 2 * KEYS_MAX) throw tooMany(line, KEYS_MAX, 'keys')
-    if (type !== 'text' && ++tokens > TOKENS_MAX) throw tooMany(line, TOKENS_MAX, 'tokens')
+    if (type === 'doc-mode' && ++documents > DOCUMENTS_MAX) throw tooManyError(line, DOCUMENTS_MAX, 'documents')
+    if (/-ind$|^comma$/.test(type) && ++keys > 2 * KEYS_MAX) throw tooManyError(line, KEYS_MAX, 'keys')
+    if (type !== 'text' && ++tokens > TOKENS_MAX) throw tooManyError(line, TOKENS_MAX, 'tokens')
     if (type === 'double-quoted-scalar') quoted += source.length
     if (type === 'single-quoted-scalar') quoted += countOf("''", source) * 2
-    if (quoted > QUOTED_CHARS_MAX) throw tooMany(line, QUOTED_CHARS_MAX, 'characters in quotes')
+    if (quoted > QUOTED_CHARS_MAX) throw tooManyError(line, QUOTED_CHARS_MAX, 'characters in quotes')
   }
 }
 
-type Fields = ReadonlyMap<string, readonly [key: Scalar, value: unknown]>
+type YamlFields = ReadonlyMap<string, readonly [key: Scalar, value: unknown]>
 
 class YamlReader {
   readonly #lines: LineCounter
-  readonly #budget = new Budget()
-  /** What each alias stands for. The library would walk the whole document for each. */
+  readonly #budget = new DocumentBudget()
+  /** The node that each alias refers to. The library would walk the whole document for each alias. */
   readonly #anchored = new Map<unknown, unknown>()
-  readonly #merged = new Map<YAMLMap, Fields>()
+  readonly #merged = new Map<YAMLMap, YamlFields>()
   #mergedCount = 0
 
   constructor(lines: LineCounter) {
@@ -95,33 +104,34 @@ class YamlReader {
     return collection(name, 'map', children)
   }
 
-  /** With those that `<<` brings in, unless the map has them itself. */
-  #fieldsOf(map: YAMLMap, depth: number): Fields {
+  /** The fields of a map, including those merged by `<<`. The map's own fields win. */
+  #fieldsOf(map: YAMLMap, depth: number): YamlFields {
     const known = this.#merged.get(map)
     if (known !== undefined) return known
-    if (depth > DEPTH_MAX) throw tooDeep(this.#lineOf(map))
+    if (depth > DEPTH_MAX) throw tooDeepError(this.#lineOf(map))
     const fields = new Map<string, readonly [Scalar, unknown]>()
     const seen = new Map<string, number>()
     for (const { key, value } of map.items) {
       if (!isScalar(key)) throw new LineError(this.#lineOf(key), 'a name must be plain text')
       const name = key.source ?? ''
-      noteName(seen, name, this.#lineOf(key))
+      addUniqueName(seen, name, this.#lineOf(key))
       if (name !== '<<' || key.type !== 'PLAIN') fields.set(name, [key, value])
       else {
         for (const source of isSeq(value) ? value.items : [value])
-          for (const [field, pair] of this.#broughtBy(source, depth)) if (!fields.has(field)) fields.set(field, pair)
+          for (const [field, pair] of this.#mergeSourceFields(source, depth))
+            if (!fields.has(field)) fields.set(field, pair)
       }
     }
     this.#merged.set(map, fields)
     return fields
   }
 
-  #broughtBy(source: unknown, depth: number): Fields {
+  #mergeSourceFields(source: unknown, depth: number): YamlFields {
     const map = this.#resolve(source)
     if (!isMap(map)) throw new LineError(this.#lineOf(source), '"<<" can only bring in maps')
     const fields = this.#fieldsOf(map, depth + 1)
     this.#mergedCount += fields.size
-    if (this.#mergedCount > TOKENS_MAX) throw tooMany(this.#lineOf(source), TOKENS_MAX, 'merged names')
+    if (this.#mergedCount > TOKENS_MAX) throw tooManyError(this.#lineOf(source), TOKENS_MAX, 'merged names')
     return fields
   }
 

@@ -1,13 +1,16 @@
-/** A TOML file as a document. Numbers and dates keep the text that was written. */
+/** Parses a TOML file into a document. Numbers and dates keep their source text. */
 import { parse as parseValues } from 'smol-toml'
 import { type AST, ParseError, parseTOML } from 'toml-eslint-parser'
 import { collection, type DocumentNode, type NodeType, scalar } from '../../document/node.ts'
-import { Budget, countOf, ESCAPES_MAX, KEYS_MAX, NAME_CHARS_MAX, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
+import { countOf, DocumentBudget, ESCAPES_MAX, KEYS_MAX, NAME_CHARS_MAX, tooManyError } from './limits.ts'
 
-/** The parser passes all characters of a string as arguments of one call, which overflows the stack. Longer strings go around it. */
+/**
+ * The parser passes all characters of a string as arguments of one call, which overflows the stack. Longer strings are extracted and parsed
+ * separately.
+ */
 const STRING_CHARS_MAX = 16 * 1024
-/** Punctuation and comments. */
+/** The limit for punctuation marks and comments. */
 const MARKS_MAX = 3 * KEYS_MAX
 const TYPES: Readonly<Record<string, NodeType>> = {
   string: 'text',
@@ -17,35 +20,35 @@ const TYPES: Readonly<Record<string, NodeType>> = {
 }
 
 /** A map or a list that later lines may add to. */
-interface Table {
+interface OpenTable {
   readonly depth: number
   readonly children: DocumentNode[]
-  readonly tables: Map<string, Table>
+  readonly tables: Map<string, OpenTable>
 }
 
 /** @throws LineError */
-export function readToml(written: string): DocumentNode {
-  const { text, strings } = withoutLongStrings(written)
-  const budget = new Budget()
-  const enter = (table: Table, name: string, type: NodeType, line: number): Table => {
+export function readToml(raw: string): DocumentNode {
+  const { text, strings } = extractLongStrings(raw)
+  const budget = new DocumentBudget()
+  const enter = (table: OpenTable, name: string, type: NodeType, line: number): OpenTable => {
     const known = table.tables.get(name)
     if (known !== undefined) return known
-    const inner: Table = { depth: table.depth + 1, children: [], tables: new Map() }
+    const inner: OpenTable = { depth: table.depth + 1, children: [], tables: new Map() }
     budget.spend(line, inner.depth)
     table.tables.set(name, inner)
     table.children.push(collection(name, type, inner.children))
     return inner
   }
-  const reach = (from: Table, names: readonly (string | number)[], line: number): Table =>
+  const reach = (from: OpenTable, names: readonly (string | number)[], line: number): OpenTable =>
     names.reduce(
       (table, name, at) => enter(table, String(name), typeof names[at + 1] === 'number' ? 'list' : 'map', line),
       from,
     )
-  const addPair = (table: Table, { key, value }: AST.TOMLKeyValue): void => {
+  const addPair = (table: OpenTable, { key, value }: AST.TOMLKeyValue): void => {
     const names = key.keys.map((one) => (one.type === 'TOMLBare' ? one.name : one.value))
     add(reach(table, names.slice(0, -1), key.loc.start.line), names.at(-1) as string, value)
   }
-  const add = (table: Table, name: string, node: AST.TOMLContentNode): void => {
+  const add = (table: OpenTable, name: string, node: AST.TOMLContentNode): void => {
     const { line } = node.loc.start
     if (node.type === 'TOMLValue') {
       const value = node.kind === 'string' ? (strings.get(node.range[0]) ?? node.value) : text.slice(...node.range)
@@ -57,7 +60,7 @@ export function readToml(written: string): DocumentNode {
     if (node.type === 'TOMLInlineTable') for (const pair of node.body) addPair(inner, pair)
     else for (const [at, item] of node.elements.entries()) add(inner, String(at), item)
   }
-  const top: Table = { depth: 0, children: [], tables: new Map() }
+  const top: OpenTable = { depth: 0, children: [], tables: new Map() }
   for (const part of parse(text).body[0].body) {
     if (part.type === 'TOMLKeyValue') addPair(top, part)
     else {
@@ -76,29 +79,31 @@ function parse(text: string): AST.TOMLProgram {
   }
 }
 
-/** Each long string gives way to an empty one with as many lines. `strings` has their values, by position in the new text. */
-function withoutLongStrings(written: string): { text: string; strings: ReadonlyMap<number, string> } {
+/**
+ * Replaces each long string by an empty one with the same number of lines. `strings` has the original values, by position in the new text.
+ */
+function extractLongStrings(raw: string): { text: string; strings: ReadonlyMap<number, string> } {
   const strings = new Map<number, string>()
   const marks = /#[^\n]*|"""|'''|["'=,.[{]|[\w+:-]+/g
   let [text, from, count, pairs, escapes] = ['', 0, 0, 0, 0]
-  for (let mark = marks.exec(written); mark !== null; mark = marks.exec(written)) {
+  for (let mark = marks.exec(raw); mark !== null; mark = marks.exec(raw)) {
     if (/^[\w+:-]/.test(mark[0])) {
       if (mark[0].length <= NAME_CHARS_MAX) continue
-      const line = countOf('\n', written.slice(0, mark.index)) + 1
+      const line = countOf('\n', raw.slice(0, mark.index)) + 1
       throw new LineError(
         line,
         `a name or number has more than ${NAME_CHARS_MAX} characters; if it is text, put it in quotes`,
       )
     }
-    if (mark[0] === '=' && ++pairs > KEYS_MAX) throw tooMany(undefined, KEYS_MAX, 'keys')
-    if (++count > MARKS_MAX) throw tooMany(undefined, MARKS_MAX, 'tokens')
+    if (mark[0] === '=' && ++pairs > KEYS_MAX) throw tooManyError(undefined, KEYS_MAX, 'keys')
+    if (++count > MARKS_MAX) throw tooManyError(undefined, MARKS_MAX, 'tokens')
     if (!/^["']/.test(mark[0])) continue
-    marks.lastIndex = endOfString(written, marks.lastIndex, mark[0])
-    const literal = written.slice(mark.index, marks.lastIndex)
+    marks.lastIndex = endOfString(raw, marks.lastIndex, mark[0])
+    const literal = raw.slice(mark.index, marks.lastIndex)
     if (literal.length <= STRING_CHARS_MAX) continue
     if (mark[0].startsWith('"')) escapes += countOf('\\', literal)
-    if (escapes > ESCAPES_MAX) throw tooMany(undefined, ESCAPES_MAX, 'escapes')
-    text += written.slice(from, mark.index)
+    if (escapes > ESCAPES_MAX) throw tooManyError(undefined, ESCAPES_MAX, 'escapes')
+    text += raw.slice(from, mark.index)
     try {
       strings.set(text.length, parseValues(`value = ${literal}`)['value'] as string)
     } catch {
@@ -107,14 +112,14 @@ function withoutLongStrings(written: string): { text: string; strings: ReadonlyM
     text += `"""${'\\\n'.repeat(countOf('\n', literal))}"""`
     from = marks.lastIndex
   }
-  return { text: text + written.slice(from), strings }
+  return { text: text + raw.slice(from), strings }
 }
 
 function endOfString(text: string, from: number, quote: string): number {
   let at = from
   while (at < text.length && !text.startsWith(quote, at)) at += quote[0] === '"' && text[at] === '\\' ? 2 : 1
   at += quote.length
-  // A string of several lines may end with quotes of its own.
+  // A multi-line string may have quotes just before its closing delimiter.
   while (quote.length > 1 && text[at] === quote[0]) at += 1
   return at
 }

@@ -1,62 +1,65 @@
 /**
- * The difference between a file and the store, as the changes of one transaction.
+ * Computes the difference between a file and the store, as the ordered changes of one transaction.
  *
- * Owns: what differs, what is removed, and the order. Keys with a TTL are never pruned: they are registrations, which no file knows.
+ * Keys with a TTL are never pruned: they are registrations, which no file lists.
  */
 import type { TxnChange } from '../../client/keys/changes.ts'
 import { documentOf, type StoredDocument } from '../../client/keys/document.ts'
 import { type DocumentNode, type KeyValues, parentOf, selfAndAncestors, walk } from '../../document/node.ts'
 import { shapeAt } from '../../document/shape.ts'
-import type { Entry } from './entries.ts'
+import type { KeyEntry } from './entries.ts'
 import { ConfigError } from './errors.ts'
-import { keepSpellings, type Nodes, planShapes } from './plan-shapes.ts'
-import type { Wanted } from './source.ts'
+import { keepSpellings, type NodesByPath, planShapes } from './plan-shapes.ts'
+import type { DesiredKeys } from './source.ts'
 
-/** One key, for people. */
-export interface Difference {
+/** The difference in one key, for display. */
+export interface KeyDifference {
   readonly key: string
   readonly kind: 'added' | 'changed' | 'removed'
-  /** Undefined: nothing, or a directory. */
+  /** Undefined if the key is absent or a directory. */
   readonly before: string | undefined
   readonly after: string | undefined
-  /** What the values do not show: a TTL, another type. */
+  /** A difference that the values do not show, such as a TTL or a changed type. */
   readonly remark?: string | undefined
 }
 
-export interface Plan {
-  /** By key. */
-  readonly differences: readonly Difference[]
+export interface ApplyPlan {
+  /** Sorted by key. */
+  readonly differences: readonly KeyDifference[]
   readonly changes: readonly TxnChange[]
   readonly shapeChanges: readonly TxnChange[]
-  /** All keys are as the file says, and there is no shape yet to differ from. */
+  /** All keys match the file, but the store has no shape for them yet. */
   readonly lacksOnlyShape: boolean
   /** Directories that seem empty after the changes, the deepest first. They may still hold hidden keys. */
   readonly emptied: readonly string[]
-  /** Values that only the store has, and that stay. */
+  /** The number of values that only the store has, and that are kept. */
   readonly extraCount: number
 }
 
-/** @throws ConfigError where one side has a value and the other a directory, unless that is replaced; for pruning by an empty file. */
-export function planApply(given: Wanted, stored: StoredDocument, prune: boolean): Plan {
+/**
+ * @throws ConfigError if one side has a value where the other has a directory, unless that key is replaced; or if an empty file would prune
+ * keys.
+ */
+export function planApply(given: DesiredKeys, stored: StoredDocument, prune: boolean): ApplyPlan {
   const { prefix } = given
   const present = new Map(walk(documentOf(prefix, stored), prefix))
-  const wanted = keepSpellings(given, present)
-  const isSwept = prune ? () => true : withinLists(wanted, present)
-  const replaced = misfitsOf(wanted, stored, isSwept)
+  const desired = keepSpellings(given, present)
+  const isPruned = prune ? () => true : replacedListFilter(desired, present)
+  const replaced = findTypeConflicts(desired, stored, isPruned)
   const extras = [...stored.keys].filter(
-    ([key, { value, expires }]) => value !== undefined && (replaced.has(key) || (!expires && !wanted.keys.has(key))),
+    ([key, { value, expires }]) => value !== undefined && (replaced.has(key) || (!expires && !desired.keys.has(key))),
   )
-  const removed = extras.map(([key]) => key).filter(isSwept)
-  if (removed.length > 0 && wanted.keys.size === 0) {
+  const removed = extras.map(([key]) => key).filter(isPruned)
+  if (removed.length > 0 && desired.keys.size === 0) {
     const problem = `the file has no keys, as when writing it failed, and applying it would empty ${prefix}`
     throw new ConfigError('MUSTER_CONFIG_MISFIT', `${problem}; if you mean that, use muster rm --recursive`)
   }
-  const inTheWay = [...stored.keys]
+  const conflictingDirs = [...stored.keys]
     .filter(([key, { value }]) => value === undefined && selfAndAncestors(key).some((one) => replaced.has(one)))
     .map(([key]) => key)
-  const emptied = emptiedBy(new Set([...removed, ...inTheWay]), wanted, stored, isSwept)
-  const written = writtenOf(wanted, stored, replaced)
-  const differences: Difference[] = [
+  const emptied = findEmptiedDirs(new Set([...removed, ...conflictingDirs]), desired, stored, isPruned)
+  const written = keysToWrite(desired, stored, replaced)
+  const differences: KeyDifference[] = [
     ...[...removed, ...emptyCollections(emptied, stored)].map(
       (key) => ({ key, kind: 'removed', before: stored.keys.get(key)?.value, after: undefined }) as const,
     ),
@@ -66,16 +69,16 @@ export function planApply(given: Wanted, stored: StoredDocument, prune: boolean)
       return { key, kind: before === undefined ? 'added' : 'changed', before, after: value, remark } as const
     }),
   ]
-  const keys = keysAfter(wanted, stored, [...removed, ...inTheWay, ...emptied])
-  const shapes = planShapes(wanted, stored, { keys, changesKeys: differences.length > 0, prune })
+  const keys = keysAfter(desired, stored, [...removed, ...conflictingDirs, ...emptied])
+  const shapes = planShapes(desired, stored, { keys, changesKeys: differences.length > 0, prune })
   const hasShape = shapeAt(stored.shapes, prefix) !== undefined
-  const remarks = hasShape || differences.length === 0 ? unexplained(shapes.remarks, differences) : []
+  const remarks = hasShape || differences.length === 0 ? remarksAsDifferences(shapes.remarks, differences) : []
   return {
     differences: [...differences, ...remarks].sort((a, b) => Number(a.key > b.key) - Number(a.key < b.key)),
     changes: [
       ...removed.map((key) => ({ action: 'delete', key }) as const),
       ...shapes.changes.filter(({ action }) => action === 'delete'),
-      ...inTheWay.toReversed().map((key) => ({ action: 'delete', key, dir: true }) as const),
+      ...conflictingDirs.toReversed().map((key) => ({ action: 'delete', key, dir: true }) as const),
       ...written.map(
         ([key, { value, ttl }]) =>
           ({ action: 'set', key, ttl, ...(value === undefined ? { dir: true } : { value }) }) as const,
@@ -88,13 +91,13 @@ export function planApply(given: Wanted, stored: StoredDocument, prune: boolean)
   }
 }
 
-/** A list is one thing. Whatever the file puts in its place, or puts a list in the place of, is replaced whole. */
-function withinLists({ prefix, document }: Wanted, present: Nodes): (key: string) => boolean {
+/** A list is replaced as a whole, whether it is in the file or in the store. Returns a test for whether a key is inside such a list. */
+function replacedListFilter({ prefix, document }: DesiredKeys, present: NodesByPath): (key: string) => boolean {
   if (document === undefined || (document.type === 'map' && document.children.length === 0)) return () => false
   const top = present.get(prefix)
   if (top !== undefined && top.children.length > 0 && top.type !== document.type) {
     const problem = `${prefix} is a ${top.type} in the store and a ${document.type} in the file`
-    // Numbers as names reach into a list, and were its only sign before there were shapes.
+    // Numeric names address the items of a list. Before shapes existed, they were the only sign of a list.
     const numbered = [...top.children, ...document.children].every(({ key }) => /^\d+(\/|$)/.test(key))
     if (!numbered) throw new ConfigError('MUSTER_CONFIG_MISFIT', `${problem}; --prune replaces it`)
   }
@@ -104,68 +107,82 @@ function withinLists({ prefix, document }: Wanted, present: Nodes): (key: string
   return (key) => selfAndAncestors(key).some((path) => lists.has(path))
 }
 
-/** Where one side has a value and the other a directory. */
-function misfitsOf(wanted: Wanted, stored: StoredDocument, isSwept: (key: string) => boolean): ReadonlySet<string> {
-  const misfits = new Set<string>()
-  for (const [key, { value }] of wanted.keys) {
+/** Returns the keys where one side has a value and the other a directory. */
+function findTypeConflicts(
+  desired: DesiredKeys,
+  stored: StoredDocument,
+  isPruned: (key: string) => boolean,
+): ReadonlySet<string> {
+  const conflicts = new Set<string>()
+  for (const [key, { value }] of desired.keys) {
     if (!stored.keys.has(key) || (stored.keys.get(key)?.value === undefined) === (value === undefined)) continue
-    misfits.add(key)
-    if (isSwept(key)) continue
+    conflicts.add(key)
+    if (isPruned(key)) continue
     const [there, here] = value === undefined ? ['a value', 'a directory'] : ['a directory', 'a value']
     throw new ConfigError(
       'MUSTER_CONFIG_MISFIT',
       `${key} is ${there} in the store and ${here} in the file; --prune replaces it`,
     )
   }
-  return misfits
+  return conflicts
 }
 
-function writtenOf(wanted: Wanted, stored: StoredDocument, replaced: ReadonlySet<string>): readonly [string, Entry][] {
-  const parents = new Set([...wanted.keys.keys()].map(parentOf))
-  return [...wanted.keys].filter(([key, { value, ttl }]) => {
+function keysToWrite(
+  desired: DesiredKeys,
+  stored: StoredDocument,
+  replaced: ReadonlySet<string>,
+): readonly [string, KeyEntry][] {
+  const parents = new Set([...desired.keys.keys()].map(parentOf))
+  return [...desired.keys].filter(([key, { value, ttl }]) => {
     const now = replaced.has(key) ? undefined : stored.keys.get(key)
     if (value === undefined) return now === undefined && (ttl !== undefined || !parents.has(key))
-    // In a directory that expires, writing it again would not make it permanent.
+    // If the parent directory has a TTL, writing the key again would not make it permanent.
     return (
       now?.value !== value || (now.expires && ttl === undefined && stored.keys.get(parentOf(key))?.expires !== true)
     )
   })
 }
 
-function emptiedBy(
+function findEmptiedDirs(
   gone: ReadonlySet<string>,
-  wanted: Wanted,
+  desired: DesiredKeys,
   stored: StoredDocument,
-  isSwept: (key: string) => boolean,
+  isPruned: (key: string) => boolean,
 ): readonly string[] {
   const occupied = new Set<string>()
   const emptied: string[] = []
   for (const [key, { value, expires }] of [...stored.keys].reverse()) {
     if (gone.has(key)) continue
-    if (value === undefined && !expires && !occupied.has(key) && !wanted.keys.has(key) && isSwept(key))
+    if (value === undefined && !expires && !occupied.has(key) && !desired.keys.has(key) && isPruned(key))
       emptied.push(key)
     else occupied.add(parentOf(key))
   }
   return emptied
 }
 
-/** The `{}` and `[]` of a file. Another directory that looks empty may hold a lock, and would then differ for ever. */
+/**
+ * Returns the emptied directories that came from `{}` or `[]` in a file. Any other directory that looks empty may hold a hidden lock, and
+ * would then always show as a difference.
+ */
 function emptyCollections(emptied: readonly string[], { shapes, keys }: StoredDocument): readonly string[] {
   const described = new Map([...shapes].flatMap(([directory, shape]) => [...walk(shape, directory)]))
   const parents = new Set([...keys.keys()].map(parentOf))
   return emptied.filter((key) => described.has(key) && !parents.has(key))
 }
 
-function keysAfter(wanted: Wanted, stored: StoredDocument, gone: readonly string[]): KeyValues {
-  const keys = new Map<string, string | undefined>([[wanted.prefix, undefined]])
+function keysAfter(desired: DesiredKeys, stored: StoredDocument, gone: readonly string[]): KeyValues {
+  const keys = new Map<string, string | undefined>([[desired.prefix, undefined]])
   for (const [key, { value, expires }] of stored.keys) if (!expires) keys.set(key, value)
   for (const key of gone) keys.delete(key)
-  for (const [key, { value }] of wanted.keys) keys.set(key, value)
+  for (const [key, { value }] of desired.keys) keys.set(key, value)
   return keys
 }
 
-/** A key that changes, or a directory that gains or loses one, needs no second line. */
-function unexplained(remarks: ReadonlyMap<string, string>, differences: readonly Difference[]): readonly Difference[] {
+/** Drops remarks on a key that changes anyway, or on a directory that gains or loses a key, since those are already shown. */
+function remarksAsDifferences(
+  remarks: ReadonlyMap<string, string>,
+  differences: readonly KeyDifference[],
+): readonly KeyDifference[] {
   const explained = new Set(differences.flatMap(({ key, kind }) => (kind === 'changed' ? key : selfAndAncestors(key))))
   return [...remarks]
     .filter(([key]) => !explained.has(key))

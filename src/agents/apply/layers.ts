@@ -1,41 +1,41 @@
 /**
- * Several files or documents as one.
+ * Merges several files or documents into one.
  *
- * Owns: that a later one also wins where it spells a setting differently. `DB_HOST`, `db.host` and `db: {host}` are three keys, but one
- * variable for `muster env`. All of them get the later value, so it does not matter which one a program reads.
+ * A later document also wins where it spells a setting differently. `DB_HOST`, `db.host` and `db: {host}` are three keys, but one variable
+ * for `muster env`. All of them get the later value, so it does not matter which one a program reads.
  */
 import { collection, type DocumentNode, isCollection, overlay } from '../../document/node.ts'
 import { compatibleType } from '../../document/scalars.ts'
-import { KEYS_MAX } from './bounds.ts'
 import { LineError } from './errors.ts'
+import { KEYS_MAX } from './limits.ts'
 
-/** Longer paths are not compared: a long name is a part of every path below it. */
+/** Longer paths are not compared, because a long name is repeated in every path below it. */
 const PATH_CHARS_MAX = 1024
-/** Each layer is compared with all keys of those before it. */
+/** Each layer is compared with all keys of the earlier layers. */
 const COMPARISONS_MAX = 20 * KEYS_MAX
 
-type Warn = ((sentence: string) => void) | undefined
+type Warn = ((message: string) => void) | undefined
 
-interface Setting {
+interface LeafSetting {
   readonly node: DocumentNode
   readonly path: string
   readonly depth: number
 }
 
-/** An empty file leaves the others as they are, a list too. @throws LineError */
-export function merged(documents: readonly DocumentNode[], warn: Warn): DocumentNode {
+/** An empty file changes nothing, even if the other documents are lists. @throws LineError */
+export function mergeDocuments(documents: readonly DocumentNode[], warn: Warn): DocumentNode {
   const [first = collection('', 'map', []), ...later] = documents.filter(
     ({ type, children }) => type === 'list' || children.length > 0,
   )
   let comparisons = 0
-  return later.reduce((base, over) => {
+  return later.reduce((base, override) => {
     comparisons += sizeOf(base)
     if (comparisons > COMPARISONS_MAX)
       throw new LineError(
         undefined,
         `merging takes more than ${COMPARISONS_MAX} comparisons of keys; merge fewer documents`,
       )
-    return withOtherSpellings(overlay(base, over), over, warn)
+    return overrideOtherSpellings(overlay(base, override), override, warn)
   }, first)
 }
 
@@ -43,20 +43,20 @@ function sizeOf({ children }: DocumentNode): number {
   return children.reduce((count, child) => count + sizeOf(child), 1)
 }
 
-function withOtherSpellings(both: DocumentNode, over: DocumentNode, warn: Warn): DocumentNode {
+function overrideOtherSpellings(merged: DocumentNode, override: DocumentNode, warn: Warn): DocumentNode {
   const own = new Set<DocumentNode>()
-  const byVariable = new Map<string, Setting>()
-  mapSettings(over, (setting) => {
+  const byVariable = new Map<string, LeafSetting>()
+  mapSettings(override, (setting) => {
     own.add(setting.node)
     byVariable.set(variableOf(setting), setting)
     return setting.node
   })
-  return mapSettings(both, (earlier) => {
+  return mapSettings(merged, (earlier) => {
     const { node, path, depth } = earlier
     const variable = variableOf(earlier)
     const later = byVariable.get(variable)
     if (later === undefined || own.has(node) || later.node.text === node.text) return node
-    // Names side by side, such as the hosts `a.b` and `a-b`, may well mean two things.
+    // Names at the same depth, such as the hosts `a.b` and `a-b`, may well be different settings.
     const isVariable = [path, later.path].includes(variable)
     if (later.depth === depth && !isVariable) {
       warn?.(
@@ -71,7 +71,7 @@ function withOtherSpellings(both: DocumentNode, over: DocumentNode, warn: Warn):
 }
 
 /** Spring's `hosts[0]` counts as `hosts.0`. */
-function variableOf({ path }: Setting): string {
+function variableOf({ path }: LeafSetting): string {
   return path
     .replace(/\[(\d+)\]/g, '_$1')
     .replace(/[./-]/g, '_')
@@ -80,7 +80,7 @@ function variableOf({ path }: Setting): string {
 
 function mapSettings(
   node: DocumentNode,
-  change: (setting: Setting) => DocumentNode,
+  change: (setting: LeafSetting) => DocumentNode,
   path = '',
   depth = 0,
 ): DocumentNode {

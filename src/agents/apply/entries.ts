@@ -1,27 +1,26 @@
 /**
- * The keys that a dump names.
- *
- * Owns: what a path may be, and that none is named twice or as both a value and a directory.
+ * Collects the keys of a dump. It rejects invalid paths, duplicates, and paths that are both a value and a directory.
  */
-import { Budget, PATH_CHARS_MAX, refuseLongName, tooMany } from './bounds.ts'
-import { LineError } from './errors.ts'
 
-export interface Entry {
-  /** Undefined: a directory. */
+import { LineError } from './errors.ts'
+import { checkNameLength, DocumentBudget, PATH_CHARS_MAX, tooManyError } from './limits.ts'
+
+export interface KeyEntry {
+  /** Undefined for a directory. */
   readonly value: string | undefined
-  /** Seconds. Only dumps of a store have them. */
+  /** In seconds. Only dumps of a store have TTLs. */
   readonly ttl?: number | undefined
 }
 
-export class Entries {
-  /** By path, with a slash in front. Each directory comes before what is in it. */
-  readonly all = new Map<string, Entry>()
-  readonly #budget = new Budget()
+export class KeyEntries {
+  /** Keyed by path, with a leading slash. Each directory comes before its contents. */
+  readonly all = new Map<string, KeyEntry>()
+  readonly #budget = new DocumentBudget()
   #pathChars = 0
 
   /** @throws LineError */
-  add(key: string, entry: Entry): void {
-    refuseLongName(key, undefined)
+  add(key: string, entry: KeyEntry): void {
+    checkNameLength(key, undefined)
     const parts = key.replace(/^\/|\/$/g, '').split('/')
     if (parts.some((part) => part === '' || part === '.' || part === '..' || !part.isWellFormed()))
       throw new LineError(undefined, `"${key}" cannot be a key: a name in it is empty, "." or "..", or is no text`)
@@ -32,13 +31,13 @@ export class Entries {
     }
   }
 
-  #put(path: string, entry: Entry, depth: number): void {
+  #put(path: string, entry: KeyEntry, depth: number): void {
     const before = this.all.get(path)
     if (before === undefined) {
       this.#budget.spend(undefined, depth, entry.value)
       this.#pathChars += path.length
       if (this.#pathChars > PATH_CHARS_MAX)
-        throw tooMany(undefined, PATH_CHARS_MAX, 'characters in the paths of all keys')
+        throw tooManyError(undefined, PATH_CHARS_MAX, 'characters in the paths of all keys')
       this.all.set(path, entry)
     } else if (before.value !== undefined || entry.value !== undefined) {
       const problem =
