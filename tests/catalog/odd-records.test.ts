@@ -2,10 +2,10 @@
 import { decode } from 'dns-packet'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Pool } from '../../src/agents/ambassador/pool.ts'
-import { Addresses } from '../../src/agents/dns/addresses.ts'
+import { AddressResolver } from '../../src/agents/dns/addresses.ts'
 import { followedStore } from '../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../src/agents/dns/server.ts'
-import { settleDns } from '../../src/agents/dns/settings.ts'
+import { resolveDnsSettings } from '../../src/agents/dns/settings.ts'
 import { SILENT } from '../../src/agents/log.ts'
 import { formatAddress } from '../../src/catalog/names.ts'
 import { readAllServices } from '../../src/catalog/reading.ts'
@@ -55,7 +55,7 @@ test('beside odd records every reader shows the good one', async () => {
   expect(lines.filter((line) => !/^(#.*|\w+(\{(\w+="([^"\\]|\\[n"\\])*",?)*\})? \S+|)$/.test(line))).toEqual([])
 
   const dns = await DnsServer.open(
-    settleDns({ listen: '127.0.0.1:0' }),
+    resolveDnsSettings({ listen: '127.0.0.1:0' }),
     followedStore(client, '/services', SILENT),
     SILENT,
   )
@@ -86,9 +86,9 @@ test('an ambassador shares the load again once huge weights are corrected', () =
 test('a host whose name server hangs does not hold up the addresses of the others', async () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
-  const addresses = new Addresses({ isOurs: () => false, lookUp: () => new Promise(() => {}) })
+  const addresses = new AddressResolver({ isAuthoritative: () => false, lookUp: () => new Promise(() => {}) })
   const endpoints = ['hangs.test', '10.0.0.5'].map((host) => ({ host, weight: 1, priority: 1, ttl: 1 }))
-  const set = addresses.of({ endpoints, chooses: true }, 4)
+  const set = addresses.of({ endpoints, usesPriorities: true }, 4)
   await vi.advanceTimersByTimeAsync(1000)
   expect((await set).count).toBe(1)
 })

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { connectTo } from '../../src/agents/ambassador/relay.ts'
-import { Hosts } from '../../src/agents/dns/hosts.ts'
+import { HostResolver } from '../../src/agents/dns/hosts.ts'
 import { DnsCache } from '../../src/platform/dns-cache.ts'
 
 function resolver() {
@@ -97,7 +97,7 @@ test('DNS answers drop a host whose "no such name" always comes late', async () 
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const lookup = systemLookup()
-  const hosts = new Hosts([])
+  const hosts = new HostResolver([])
   const next = async () => (await Promise.all([hosts.lookUp('late.test', 4), vi.advanceTimersByTimeAsync(20_000)]))[0]
   expect(await next()).toEqual(['127.0.0.1'])
   const [late, later] = [Promise.withResolvers(), Promise.withResolvers()]

@@ -11,7 +11,7 @@ import { type DecodedPacket, decode, encode, type RecordType } from 'dns-packet'
 import { onTestFinished } from 'vitest'
 import { followedStore } from '../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../src/agents/dns/server.ts'
-import { type DnsFlags, settleDns } from '../../src/agents/dns/settings.ts'
+import { type RawDnsSettings, resolveDnsSettings } from '../../src/agents/dns/settings.ts'
 import { SILENT } from '../../src/agents/log.ts'
 import { keysOf } from '../../src/catalog/layouts/keys.ts'
 import type { LayoutName } from '../../src/catalog/layouts/layout.ts'
@@ -33,9 +33,9 @@ export interface DnsRig extends StoreWire {
 }
 
 /** A server of names over a wire that can be cut. */
-export async function startDnsRig(words: DnsFlags = {}): Promise<DnsRig> {
+export async function startDnsRig(words: RawDnsSettings = {}): Promise<DnsRig> {
   const wire = await startStoreWire()
-  const settings = settleDns({ listen: '127.0.0.1:0', ...words })
+  const settings = resolveDnsSettings({ listen: '127.0.0.1:0', ...words })
   const server = await DnsServer.open(settings, followedStore(wire.client, settings.prefix, SILENT), SILENT)
   onTestFinished(() => server.close())
   const port = server.addresses[0]?.port ?? 0

@@ -8,7 +8,7 @@ import process from 'node:process'
 import type { Command } from 'commander'
 import { followedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
-import { settleDns } from '../../../src/agents/dns/settings.ts'
+import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
@@ -71,7 +71,7 @@ function run(flags: DnsFlags): Promise<number> {
 }
 
 async function serve(flags: DnsFlags, log: AgentLog): Promise<void> {
-  const settings = settleDns({ ...flags, ttlMs: flags.ttl })
+  const settings = resolveDnsSettings({ ...flags, ttlMs: flags.ttl })
   const connection = await connectionOf(flags)
   await using cache = cacheOf(flags, 'dns', settings.prefix, log, connection)
   const { hooks } = new StoreHealth(log, cache, 'names keep their last addresses, and this keeps trying')

@@ -1,63 +1,62 @@
 /**
- * The A, AAAA and CNAME records of a name.
+ * Builds the A, AAAA and CNAME records of a name. Selects endpoints by priority and weight, and resolves endpoints whose host is a name.
  *
- * Owns: who is chosen for clients that cannot choose, and what becomes of hosts that are names themselves. Leaves to others: which names
- * exist (`zone.ts`), hosts elsewhere (`hosts.ts`).
- *
- * A name with a CNAME may have nothing else (RFC 1034, 3.6.2): a resolver that has seen the CNAME asks its target for the SRV records too.
- * So only a record of SkyDNS that says nothing but a host is one. Every other host is looked up, and answered by its addresses.
+ * A name with a CNAME may have no other records (RFC 1034, 3.6.2): a resolver that has seen the CNAME queries its target for SRV records
+ * too. So only a SkyDNS record that has nothing but a host name becomes a CNAME. Every other host name is resolved to addresses.
  */
 import { isIP } from 'node:net'
 import { hasZone } from '../../catalog/names.ts'
 import { resultWithin } from '../../platform/dns-cache.ts'
-import type { Endpoint, Found } from './endpoint.ts'
+import type { DnsEndpoint, NameMatch } from './endpoint.ts'
 import { isDnsName, recordBytes } from './record.ts'
 import { RecordSet } from './record-set.ts'
 
-/** Hosts that are looked up for one answer, elsewhere or among our own names. These may lead to each other, and in circles. */
+/** The most host names resolved for one answer. Names in our own zone may refer to each other, even in cycles. */
 const HOSTS_MAX = 64
-/** An answer that has other addresses waits no longer for a host. Milliseconds. */
+/** How long an answer that already has other addresses waits for a slow host lookup. */
 const SLOW_HOST_MS = 1_000
 
 export type Family = 4 | 6
 
 export interface AddressSources {
-  isOurs(name: string): boolean
-  /** What a name of ours stands for. */
-  find(name: string): Found | undefined | Promise<Found | undefined>
-  /** Addresses of a host elsewhere; undefined: nobody answers. Never rejects. */
+  isAuthoritative(name: string): boolean
+  /** Looks up a name in our own zone. */
+  find(name: string): NameMatch | undefined | Promise<NameMatch | undefined>
+  /** Resolves an external host. Returns undefined if no server responds. Never rejects. */
   lookUp(host: string, family: Family): Promise<readonly string[] | undefined>
 }
 
-/** The other name that a name is nothing but an alias of; undefined: it is more than that. */
-export function aliasOf({ endpoints, chooses }: Found, name: string): Endpoint | undefined {
+/** Returns the CNAME target if the name is only an alias of another host name, otherwise undefined. */
+export function aliasOf({ endpoints, usesPriorities }: NameMatch, name: string): DnsEndpoint | undefined {
   const [only] = endpoints
-  if (only === undefined || endpoints.length > 1 || chooses || only.port !== 0 || only.texts.length > 0)
+  if (only === undefined || endpoints.length > 1 || usesPriorities || only.port !== 0 || only.texts.length > 0)
     return undefined
   return isHostName(only) && only.host.toLowerCase() !== name ? only : undefined
 }
 
-export function aliasSet({ host, ttl }: Endpoint): RecordSet {
+export function aliasSet({ host, ttl }: DnsEndpoint): RecordSet {
   return new RecordSet([{ bytes: recordBytes({ type: 'CNAME', name: '.', ttl, data: host }) }])
 }
 
-export class Addresses {
+export class AddressResolver {
   readonly #sources: AddressSources
 
   constructor(sources: AddressSources) {
     this.#sources = sources
   }
 
-  /** Undefined: there are only host names, and nobody answers for them. */
-  of(found: Found, family: Family): RecordSet | Promise<RecordSet | undefined> {
-    const chosen = choose(found)
+  /** Returns undefined if all endpoints are host names and none of them can be resolved. */
+  of(found: NameMatch, family: Family): RecordSet | Promise<RecordSet | undefined> {
+    const chosen = selectEndpoints(found)
     const hosts = chosen.filter(isHostName)
-    if (hosts.length === 0) return addressSet(chosen, family, found.chooses)
+    if (hosts.length === 0) return addressSet(chosen, family, found.usesPriorities)
     const seen = new Set<string>()
-    const looked: (readonly Endpoint[] | undefined)[] = []
+    const resolved: (readonly DnsEndpoint[] | undefined)[] = []
     const soFar = (): RecordSet =>
-      addressSet([...chosen, ...looked.flatMap((each) => each ?? [])], family, found.chooses)
-    const all = Promise.all(hosts.map(async (each, at) => (looked[at] = await this.#placesOf(each, family, seen))))
+      addressSet([...chosen, ...resolved.flatMap((each) => each ?? [])], family, found.usesPriorities)
+    const all = Promise.all(
+      hosts.map(async (each, at) => (resolved[at] = await this.#resolveEndpoint(each, family, seen))),
+    )
     return resultWithin(SLOW_HOST_MS, all).then(async () => {
       const early = soFar()
       if (early.count > 0) return early
@@ -65,26 +64,33 @@ export class Addresses {
     })
   }
 
-  /** The records of an alias's target, under that name. They save the client a question. */
-  async behind(alias: Endpoint, family: Family): Promise<RecordSet> {
-    return addressSet((await this.#placesOf(alias, family, new Set())) ?? [], family, false, alias.host)
+  /** Returns the address records of a CNAME's target, under the target's name. They save the client a query. */
+  async ofAliasTarget(alias: DnsEndpoint, family: Family): Promise<RecordSet> {
+    return addressSet((await this.#resolveEndpoint(alias, family, new Set())) ?? [], family, false, alias.host)
   }
 
-  async #placesOf(endpoint: Endpoint, family: Family, seen: Set<string>): Promise<readonly Endpoint[] | undefined> {
+  async #resolveEndpoint(
+    endpoint: DnsEndpoint,
+    family: Family,
+    seen: Set<string>,
+  ): Promise<readonly DnsEndpoint[] | undefined> {
     const addresses = await this.#resolve(endpoint.host, family, seen)
     return addresses?.toSorted().map((host) => ({ ...endpoint, host }))
   }
 
-  /** Addresses of a host, of ours or elsewhere; undefined: nobody answers. @param seen hosts that were looked up for this answer. */
+  /**
+   * Resolves an internal or external host. Returns undefined if no server responds.
+   * @param seen The hosts already looked up for this answer.
+   */
   async #resolve(host: string, family: Family, seen: Set<string>): Promise<readonly string[] | undefined> {
     const name = host.toLowerCase()
-    const isOurs = this.#sources.isOurs(name)
-    if (seen.has(name) ? isOurs : seen.size === HOSTS_MAX) return []
+    const isAuthoritative = this.#sources.isAuthoritative(name)
+    if (seen.has(name) ? isAuthoritative : seen.size === HOSTS_MAX) return []
     seen.add(name)
-    if (!isOurs) return this.#sources.lookUp(host, family)
+    if (!isAuthoritative) return this.#sources.lookUp(host, family)
     const found = await this.#sources.find(name)
     const lists = await Promise.all(
-      (found === undefined ? [] : choose(found)).map((one) => {
+      (found === undefined ? [] : selectEndpoints(found)).map((one) => {
         const kind = isIP(one.host)
         return kind === 0 ? this.#resolve(one.host, family, seen) : kind === family ? [one.host] : []
       }),
@@ -93,21 +99,27 @@ export class Addresses {
   }
 }
 
-function isHostName({ host }: Endpoint): boolean {
+function isHostName({ host }: DnsEndpoint): boolean {
   return isIP(host) === 0 && isDnsName(host)
 }
 
-/** Whom those get who cannot choose: the lowest priority, and nobody of weight 0 while there are others. */
-function choose({ endpoints, chooses }: Found): readonly Endpoint[] {
-  if (!chooses) return endpoints
-  const willing = endpoints.filter(({ weight }) => weight > 0)
-  const open = willing.length > 0 ? willing : endpoints
-  const lowest = open.reduce((least, { priority }) => Math.min(least, priority), Infinity)
-  return open.filter(({ priority }) => priority === lowest)
+/**
+ * Selects the endpoints for A and AAAA answers: those with the lowest priority number. Endpoints of weight 0 are used only if there are no
+ * others.
+ */
+function selectEndpoints({ endpoints, usesPriorities }: NameMatch): readonly DnsEndpoint[] {
+  if (!usesPriorities) return endpoints
+  const weighted = endpoints.filter(({ weight }) => weight > 0)
+  const candidates = weighted.length > 0 ? weighted : endpoints
+  const lowest = candidates.reduce((least, { priority }) => Math.min(least, priority), Infinity)
+  return candidates.filter(({ priority }) => priority === lowest)
 }
 
-/** One record an address, however many ports it has. @param name of the records; that which is asked for when missing. */
-function addressSet(endpoints: readonly Endpoint[], family: Family, isWeighted: boolean, name = '.'): RecordSet {
+/**
+ * Builds one record per address, however many ports the address has.
+ * @param name The records' owner name. Defaults to the queried name.
+ */
+function addressSet(endpoints: readonly DnsEndpoint[], family: Family, isWeighted: boolean, name = '.'): RecordSet {
   const weights = new Map<string, number>()
   let ttl = Infinity
   for (const endpoint of endpoints) {

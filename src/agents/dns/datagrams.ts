@@ -1,37 +1,38 @@
 /**
- * Questions over UDP at one address, or at all of the machine's.
+ * Serves DNS over UDP on one address, or on all addresses of the machine.
  *
- * Owns: the sockets, and that a reply comes from the address that was asked: clients drop any other. A socket at all addresses would send
- * from the one that the routing table likes. So each address gets a socket of its own when it is first asked (`catch-all.ts`). That also
- * covers floating addresses, which come after the start.
+ * A reply must come from the address that was queried, or the client drops it. A wildcard socket would send from whichever address the
+ * routing table selects. So each address gets its own socket when it is first queried (`catch-all.ts`). This also covers floating addresses
+ * that are added after startup.
  */
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { isIPv6 } from 'node:net'
-import { type Arrival, CatchAll } from './catch-all.ts'
+import { CatchAllSocket, type ReceivedPacket } from './catch-all.ts'
 import type { Responder } from './responder.ts'
 import { type DnsAddress, isAnyAddress } from './settings.ts'
 
-/** Answers that the system has not taken yet; more are dropped, and clients ask again. */
+/** The most replies in a socket's send queue. Further replies are dropped, and the clients retry. */
 const UNSENT_MAX = 10_000
-/** Addresses with a socket of their own. One more: the oldest is closed, and opened again when it is asked. */
+/** The most addresses with their own socket. Beyond that the oldest socket is closed, and reopened when its address is queried again. */
 export const ADDRESSES_MAX = 64
 
-export class Datagrams {
+export class UdpListener {
   readonly #port: number
   readonly #responder: Responder
   readonly #sockets = new Map<string, Promise<Socket>>()
-  #catchAll: CatchAll | undefined
+  #catchAll: CatchAllSocket | undefined
 
   private constructor(port: number, responder: Responder) {
     this.#port = port
     this.#responder = responder
   }
 
-  /** @throws what binding throws. */
-  static async open(address: DnsAddress, responder: Responder): Promise<Datagrams> {
-    const datagrams = new Datagrams(address.port, responder)
-    if (isAnyAddress(address.host)) datagrams.#catchAll = await CatchAll.open(address, (one) => datagrams.#first(one))
+  /** @throws If the address cannot be bound. */
+  static async open(address: DnsAddress, responder: Responder): Promise<UdpListener> {
+    const datagrams = new UdpListener(address.port, responder)
+    if (isAnyAddress(address.host))
+      datagrams.#catchAll = await CatchAllSocket.open(address, (one) => datagrams.#onFirstPacket(one))
     if (datagrams.#catchAll === undefined) await datagrams.#socketAt(address.host)
     return datagrams
   }
@@ -42,10 +43,10 @@ export class Datagrams {
     await Promise.all([...this.#sockets.keys()].map((host) => this.#drop(host)))
   }
 
-  #first(arrival: Arrival): void {
+  #onFirstPacket(arrival: ReceivedPacket): void {
     this.#socketAt(arrival.to).then(
-      (socket) => this.#answer(socket, arrival),
-      // The address is gone again, or is one for many machines.
+      (socket) => this.#respond(socket, arrival),
+      // The address has been removed, or is a broadcast or multicast address.
       () => this.#sockets.delete(arrival.to),
     )
   }
@@ -66,15 +67,15 @@ export class Datagrams {
       // Only processes of the same user can share a port this way.
       reusePort: this.#catchAll !== undefined,
       recvBufferSize: 1024 * 1024,
-      // Addresses are never looked up: they are addresses.
+      // Skip name resolution: the hosts are always IP addresses.
       lookup: (address, _options, done) => done(null, address, family),
     })
     socket.on('error', () => {})
     socket.on('message', (packet, { address, port }) => {
-      this.#answer(socket, { packet, from: { host: address, port }, to: host })
+      this.#respond(socket, { packet, from: { host: address, port }, to: host })
     })
     try {
-      // It may say so before bind returns.
+      // 'listening' may be emitted before bind returns.
       const bound = once(socket, 'listening')
       socket.bind(this.#port, host)
       await bound
@@ -92,20 +93,20 @@ export class Datagrams {
     if (socket !== undefined) await new Promise<void>((done) => socket.close(done))
   }
 
-  #answer(socket: Socket, { packet, from, to }: Arrival): void {
-    const reply = this.#responder.answer(packet, from.host, false, to)
+  #respond(socket: Socket, { packet, from, to }: ReceivedPacket): void {
+    const reply = this.#responder.respond(packet, from.host, false, to)
     if (reply instanceof Promise) void reply.then((late) => send(socket, late, from))
     else send(socket, reply, from)
   }
 }
 
 function send(socket: Socket, reply: Buffer | undefined, { host, port }: DnsAddress): void {
-  // Nobody can be answered at port 0.
+  // A reply cannot be sent to port 0.
   if (reply === undefined || port === 0) return
   try {
     if (socket.getSendQueueCount() < UNSENT_MAX) socket.send(reply, port, host, ignore)
   } catch {
-    // It was closed meanwhile.
+    // The socket has been closed in the meantime.
   }
 }
 

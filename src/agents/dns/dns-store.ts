@@ -1,4 +1,7 @@
-/** Where the DNS server learns of services and of SkyDNS's records: `followed-store.ts`, or within musterd the member itself. Types only. */
+/**
+ * Interfaces through which the DNS server reads services and SkyDNS records. They are implemented by `followed-store.ts`, and within
+ * musterd by the member itself.
+ */
 import type { ReadBudget } from '../../catalog/read-budget.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { SkyFolder } from './skydns.ts'
@@ -6,47 +9,54 @@ import type { SkyFolder } from './skydns.ts'
 export interface DnsStore {
   openServices(signal: AbortSignal, onChange: ServicesListener): ServiceSource
   openSkydns(signal: AbortSignal, onChange: () => void): SkydnsSource
-  /** Missing: a question reads as much as it needs, at once. */
-  readonly turns?: Turns
-  /** Called when services are left out. */
+  /** If absent, a query reads immediately and without a budget. */
+  readonly scheduler?: ReadScheduler
+  /** Called when there are too many services and some are omitted. */
   onTooManyServices(): void
 }
 
-export interface Turns {
-  /** Has the work done now or soon, with what it may read. @returns `otherwise` if it cannot wait. */
+export interface ReadScheduler {
+  /**
+   * Runs `work` now or soon, with a read budget.
+   * @returns `otherwise` if the work cannot be queued.
+   */
   take<T>(work: (budget: ReadBudget) => T | Promise<T>, otherwise: T): T | Promise<T>
 }
 
 export interface ServiceSource {
-  /** Store index of what is known; undefined: nothing is yet. */
+  /** The store index of the loaded data, or undefined if nothing has been loaded yet. */
   readonly index: number | undefined
-  /** Of the services, as their directories have them. */
+  /** Returns the service names, spelled as in their directories. */
   names(): Iterable<string>
-  /** Those that take connections, in the order of their priority and then their ids. Never rejects. */
+  /** Returns the instances that accept connections, sorted by priority and then by id. Never rejects. */
   instances(name: string, budget?: ReadBudget): readonly ServiceInstance[] | Promise<readonly ServiceInstance[]>
-  /** Resolves when nothing runs any more, after the signal has aborted. */
+  /** Resolves once the signal has aborted and all background work has stopped. */
   readonly done: Promise<void>
 }
 
-/** Called after each change. @param isStructural The names may be others. @param names Of the services that changed; missing: any. */
+/**
+ * Called after each change.
+ * @param isStructural Whether services may have been added or removed.
+ * @param names The services that changed. If absent, any service may have changed.
+ */
 export type ServicesListener = (isStructural: boolean, names?: ReadonlySet<string>) => void
 
 export interface SkydnsSource extends Pick<ServiceSource, 'index' | 'done'> {
-  /** What a listing of `/skydns` shows. */
+  /** The visible contents of `/skydns`. */
   readonly top: SkyFolder
-  /** Reads all that is below a directory. */
-  readonly hidden: Directories
-  /** Need only read whether it is there. */
-  readonly above: Directories
+  /** Reads a hidden directory recursively. */
+  readonly hidden: DirectoryReader
+  /** Reads the ancestors of hidden directories. It only has to report whether they exist. */
+  readonly ancestors: DirectoryReader
 }
 
-/** What stands at a path: a directory, the value of a key, or nothing. */
-export type Entry = SkyFolder | string | undefined
+/** The contents of a path: a directory, the value of a key, or undefined if the path does not exist. */
+export type SkydnsEntry = SkyFolder | string | undefined
 
-/** Those that no listing of `/skydns` shows. */
-export interface Directories {
+/** Reads directories that do not appear in a listing of `/skydns`. */
+export interface DirectoryReader {
   /** Never rejects. */
-  read(path: string): Entry | Promise<Entry>
-  /** Has it read again, if that was long ago. */
+  read(path: string): SkydnsEntry | Promise<SkydnsEntry>
+  /** Reloads the directory in the background if the cached copy is stale. */
   refresh(path: string): void
 }

@@ -1,39 +1,38 @@
 /**
- * What a name stands for, before it becomes records.
- *
- * Owns: the shapes between those who know names (`services.ts`, `skydns.ts`) and those who make records of them. Pure.
+ * The result of looking up a name. `services.ts` and `skydns.ts` produce it, and the zone turns it into DNS records.
  */
 
-/** One place to connect to. */
-export interface Endpoint {
-  /** An address, IPv6 without brackets, or the name of a host elsewhere. */
+/** A host and port that clients can connect to. */
+export interface DnsEndpoint {
+  /** An IP address (IPv6 without brackets) or a host name. */
   readonly host: string
   readonly port: number
-  /** Lower is asked first. */
+  /** Clients try lower numbers first. */
   readonly priority: number
   readonly weight: number
-  /** Seconds for which others may remember it. */
+  /** How long resolvers may cache the endpoint, in seconds. */
   readonly ttl: number
-  /** Strings of its TXT record; none: it has no such record. */
+  /** The strings of the endpoint's TXT record. Empty if it has none. */
   readonly texts: readonly string[]
-  /** The name by which SRV records tell it; empty: `host`, or a name that is made of the address. */
+  /** The target name in SRV records. If empty, the target is `host`, or a name that encodes the IP address. */
   readonly target: string
 }
 
 /** A name that exists. */
-export interface Found {
-  /** None: the name exists, and nobody can be reached by it at present. */
-  readonly endpoints: readonly Endpoint[]
+export interface NameMatch {
+  /** Empty if the name exists but currently has no reachable endpoints. */
+  readonly endpoints: readonly DnsEndpoint[]
   /**
-   * Whoever asks for an address gets those of the lowest priority, by their weights: it cannot choose itself. SkyDNS gives all, evenly.
+   * Whether A and AAAA answers hold only the endpoints with the lowest priority number, ordered by weight, since the client cannot select
+   * them itself. False for SkyDNS records, which are all returned with equal weight.
    */
-  readonly chooses: boolean
-  /** The registered services that it comes from. Missing: any change may concern it. */
+  readonly usesPriorities: boolean
+  /** The registered services that the endpoints come from. If absent, any change in the store may affect this result. */
   readonly services?: readonly string[]
-  /** Has what no watch shows looked at again, behind the answer. Call it now and then while the name is asked for. */
+  /** Reloads, in the background, hidden data that no watch covers. Call it periodically while the name is being queried. */
   readonly refresh?: () => void
 }
 
-export const NOBODY: Found = { endpoints: [], chooses: false }
-/** It cannot be said now whether a name exists. */
-export const UNKNOWN: Found = { endpoints: [], chooses: false }
+export const NO_ENDPOINTS: NameMatch = { endpoints: [], usesPriorities: false }
+/** The lookup result when it cannot currently be determined whether the name exists. */
+export const UNKNOWN: NameMatch = { endpoints: [], usesPriorities: false }

@@ -1,23 +1,21 @@
 /**
- * Conditions that keep names from being served.
- *
- * Owns: the codes, which are API, and the class that carries them. Leaves to others: failures of the store (`ClientError`).
+ * Errors that prevent the DNS server from starting. Their codes are public API. Store failures are `ClientError`s instead.
  */
 import { ApiError } from '../../client/errors.ts'
 import { CodedError } from '../../platform/coded-error.ts'
 
 /** Every code of a DnsError. Never reused. */
 export type DnsErrorCode =
-  /** Words that make no domain, address or time, or that would send questions round in a circle. */
+  /** An invalid domain, address or duration, or settings that would cause a forwarding loop. */
   | 'MUSTER_DNS_BAD_SETTINGS'
-  /** An address cannot be listened at. */
+  /** The server cannot listen on an address. */
   | 'MUSTER_DNS_LISTEN'
 
 export class DnsError extends CodedError<DnsErrorCode> {
   override readonly name = 'DnsError'
 }
 
-/** Whether the store refuses the login, or has no right for the user. */
+/** Whether the store rejected the credentials or denied the user access. */
 export function isDenied(error: unknown): boolean {
   return error instanceof ApiError && (error.status === 401 || error.status === 403)
 }

@@ -1,8 +1,7 @@
 /**
- * Registered services as a client of the store sees them: as in `discover`, addresses and records are followed side by side.
+ * Keeps a client-side copy of the registered services. As in `discover`, addresses and metadata records are watched separately.
  *
- * Owns: which services there are, and their records in the cache. Leaves to others: what an instance is (`catalog/instance-list.ts`), an
- * address that comes before its record (`catalog/late-records.ts`).
+ * `catalog/instance-list.ts` combines the two into instances. `catalog/late-records.ts` handles an address that arrives before its record.
  */
 
 import { instancesIn, type ValuesById } from '../../catalog/instance-list.ts'
@@ -13,41 +12,41 @@ import type { ClusterClient } from '../../client/cluster-client.ts'
 import type { Folder } from '../../client/watch/view-folders.ts'
 import type { ServiceSource, ServicesListener } from './dns-store.ts'
 import { RecordStreams } from './record-streams.ts'
-import { type Changes, Subtree, type SubtreeOptions } from './subtree.ts'
+import { FollowedSubtree, type SubtreeChanges, type SubtreeOptions } from './subtree.ts'
 
 const NONE: ValuesById = new Map()
 
-type Options = Omit<SubtreeOptions, 'onChange'> & { readonly client: ClusterClient }
+type FollowedServicesOptions = Omit<SubtreeOptions, 'onChange'> & { readonly client: ClusterClient }
 
-interface Service {
+interface FollowedService {
   readonly name: string
   readonly late: LateRecords
-  /** Undefined: they have not been read yet. */
+  /** Undefined until the records have been read. */
   records?: ValuesById
-  /** Missing records are looked for once after each change, however many ask. */
-  isLookedAt?: boolean
-  looking?: Promise<void> | undefined
+  /** Set once missing records have been requested, so that they are fetched only once after each change. */
+  hasFetchedLate?: boolean
+  lateFetch?: Promise<void> | undefined
 }
 
 export class FollowedServices implements ServiceSource {
   readonly done: Promise<void>
   readonly #prefix: string
-  readonly #options: Options
+  readonly #options: FollowedServicesOptions
   readonly #onChange: ServicesListener
-  readonly #subtree: Subtree
+  readonly #subtree: FollowedSubtree
   readonly #streams: RecordStreams
-  /** By the directories of their records. */
-  readonly #services = new Map<string, Service>()
-  /** By the names of the services. */
+  /** Keyed by the directory of the service's records. */
+  readonly #services = new Map<string, FollowedService>()
+  /** Keyed by service name. */
   #folders = new Map<string, Folder>()
 
-  /** @param prefix Clean path of the directory of all services. */
-  constructor(prefix: string, options: Options, onChange: ServicesListener) {
+  /** @param prefix The normalized path of the directory that contains all services. */
+  constructor(prefix: string, options: FollowedServicesOptions, onChange: ServicesListener) {
     this.#prefix = prefix
     this.#options = options
     this.#onChange = onChange
-    this.#streams = new RecordStreams(options.client, options.signal, (path, records) => this.#take(path, records))
-    this.#subtree = new Subtree(prefix, { ...options, onChange: (changes) => this.#update(changes) })
+    this.#streams = new RecordStreams(options.client, options.signal, (path, records) => this.#onRecords(path, records))
+    this.#subtree = new FollowedSubtree(prefix, { ...options, onChange: (changes) => this.#update(changes) })
     this.done = this.#subtree.done.then(() => this.#streams.ended())
   }
 
@@ -64,12 +63,12 @@ export class FollowedServices implements ServiceSource {
     const path = metaDirectory(this.#prefix, name)
     const service = this.#services.get(path)
     if (service === undefined) return []
-    if (service.isLookedAt !== true && !this.#subtree.isUnreachable) {
-      service.isLookedAt = true
-      service.looking = service.late.fetchMissing(this.#addressesOf(name), service.records ?? NONE, signal)
+    if (service.hasFetchedLate !== true && !this.#subtree.isUnreachable) {
+      service.hasFetchedLate = true
+      service.lateFetch = service.late.fetchMissing(this.#addressesOf(name), service.records ?? NONE, signal)
     }
     const place = { name, directory: serviceDirectory(this.#prefix, name), records: path, healthyOnly: true }
-    const listed = (): readonly ServiceInstance[] => {
+    const listInstances = (): readonly ServiceInstance[] => {
       const { late, records } = service
       const cached = records === undefined ? cache?.get<Folder>(cacheKey(path))?.values : undefined
       return instancesIn(
@@ -78,42 +77,42 @@ export class FollowedServices implements ServiceSource {
         new Map([...(cached ?? NONE), ...late.values, ...(records ?? NONE)]),
       )
     }
-    return service.looking?.then(listed) ?? listed()
+    return service.lateFetch?.then(listInstances) ?? listInstances()
   }
 
   #addressesOf(name: string): ValuesById {
     return this.#folders.get(name)?.values ?? NONE
   }
 
-  #take(path: string, records: ValuesById): void {
+  #onRecords(path: string, records: ValuesById): void {
     const service = this.#services.get(path)
     if (service === undefined) return
     service.records = records
     this.#options.cache?.set(cacheKey(path), { folders: new Map(), values: records })
-    this.#touch(service.name)
+    this.#invalidate(service.name)
     this.#onChange(false, new Set([service.name]))
   }
 
-  /** @param changes Undefined: anything may have changed. */
-  #update(changes: Changes | undefined): void {
+  /** @param changes Undefined if anything may have changed. */
+  #update(changes: SubtreeChanges | undefined): void {
     const isStructural = changes?.isStructural ?? true
     if (isStructural) this.#findServices()
     const names = new Set(changes?.folders ?? this.names())
-    for (const name of names) this.#touch(name)
+    for (const name of names) this.#invalidate(name)
     this.#onChange(isStructural, names)
   }
 
-  #touch(name: string): void {
+  #invalidate(name: string): void {
     const service = this.#services.get(metaDirectory(this.#prefix, name))
     if (service === undefined) return
-    service.isLookedAt = false
+    service.hasFetchedLate = false
     service.late.prune(this.#addressesOf(name), service.records ?? NONE)
   }
 
   #findServices(): void {
     const { client, cache } = this.#options
     this.#folders = new Map(this.#subtree.top.folders)
-    // The map grows while it is gone through.
+    // The loop also visits the entries that it adds to the map.
     for (const [name, { folders }] of this.#folders) {
       for (const [part, below] of folders) this.#folders.set(`${name}/${part}`, below)
       const path = metaDirectory(this.#prefix, name)
@@ -128,7 +127,7 @@ export class FollowedServices implements ServiceSource {
   }
 }
 
-/** Files of earlier releases have a folder under this key. */
+/** Cache files written by earlier releases store a folder under this key. */
 function cacheKey(path: string): string {
   return `hidden ${path}`
 }

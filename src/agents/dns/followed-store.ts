@@ -1,30 +1,30 @@
-/** The store of `muster dns`: copies of the services and of `/skydns`, which a client keeps current. */
+/** The data source of `muster dns`: local copies of the services and of `/skydns`, kept current through watches. */
 import type { ClusterClient } from '../../client/cluster-client.ts'
 import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'
 import type { DnsStore, SkydnsSource } from './dns-store.ts'
 import { FollowedServices } from './followed-services.ts'
-import { HiddenDirectories } from './hidden.ts'
+import { HiddenDirectories } from './hidden-directories.ts'
 import { SKYDNS } from './skydns.ts'
-import { type Changes, Subtree } from './subtree.ts'
+import { FollowedSubtree, type SubtreeChanges } from './subtree.ts'
 
-/** Directories below `/skydns` that are hidden and were asked for. */
+/** The most hidden directories below `/skydns` that are cached. */
 const HIDDEN_MAX = 1_000
 
 /** @param prefix The directory of the services. */
 export function followedStore(client: ClusterClient, prefix: string, log: AgentLog, cache?: StateCache): DnsStore {
   const openSkydns = (signal: AbortSignal, onChange: () => void): SkydnsSource => {
-    const hidden = new HiddenDirectories({ client, signal, cache, onChange, keptMax: HIDDEN_MAX })
-    const above = new HiddenDirectories({ client, signal, cache, onChange, keptMax: HIDDEN_MAX, isShallow: true })
-    const changed = (changes: Changes | undefined): void => {
-      // The right to read may be gone.
+    const hidden = new HiddenDirectories({ client, signal, cache, onChange, cachedMax: HIDDEN_MAX })
+    const above = new HiddenDirectories({ client, signal, cache, onChange, cachedMax: HIDDEN_MAX, isShallow: true })
+    const changed = (changes: SubtreeChanges | undefined): void => {
+      // Read permission may have been revoked.
       if (changes === undefined) for (const each of [hidden, above]) each.clear()
       onChange()
     }
-    const subtree = new Subtree(SKYDNS, { client, log, cache, signal, onChange: changed, isOptional: true })
+    const subtree = new FollowedSubtree(SKYDNS, { client, log, cache, signal, onChange: changed, isOptional: true })
     return {
       hidden,
-      above,
+      ancestors: above,
       done: subtree.done,
       get top() {
         return subtree.top

@@ -1,20 +1,20 @@
 /**
- * Questions about other names, passed on to the servers that know them.
+ * Forwards queries for names outside our domains to upstream servers, trying one server after another.
  *
- * Owns: asking one server after the other, telling their answers from forged ones, how many questions wait. Packets go as they came,
- * but for their number. Leaves to others: who may ask (`responder.ts`).
+ * Packets are forwarded unchanged except for their id, and responses that do not match the query are ignored. `responder.ts` decides which
+ * clients may use forwarding.
  */
 import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { connect, isIPv6 } from 'node:net'
-import { HEAD_BYTES, type Question } from './question.ts'
+import { type DnsQuestion, HEADER_BYTES } from './question.ts'
 import type { DnsAddress } from './settings.ts'
-import { Frames, framed } from './tcp-frames.ts'
+import { encodeFrame, FrameDecoder } from './tcp-frames.ts'
 
-/** Questions that wait for others, each with a socket; one more is answered by a failure. */
+/** The most forwarded queries in flight, each with its own socket. Further queries get SERVFAIL. */
 export const FORWARDED_MAX = 256
-/** For one server. Clients ask again after 5 s. Milliseconds. */
-const ANSWER_MS_MAX = 2_000
+/** The timeout for one upstream server. Clients retry after 5 s. */
+const UPSTREAM_TIMEOUT_MS = 2_000
 
 export class Forwarder {
   readonly #servers: readonly DnsAddress[]
@@ -24,66 +24,66 @@ export class Forwarder {
     this.#servers = servers
   }
 
-  get isOpen(): boolean {
+  get isEnabled(): boolean {
     return this.#servers.length > 0
   }
 
-  /** Undefined: nobody answers, or too many wait. Never rejects. */
-  async ask(question: Question, isTcp: boolean): Promise<Buffer | undefined> {
+  /** Returns undefined if no server responds or too many queries are in flight. Never rejects. */
+  async forward(question: DnsQuestion, isTcp: boolean): Promise<Buffer | undefined> {
     if (this.#waiting.size >= FORWARDED_MAX) return undefined
-    const over = new AbortController()
-    this.#waiting.add(over)
+    const abortController = new AbortController()
+    this.#waiting.add(abortController)
     try {
       for (const server of this.#servers) {
         const packet = Buffer.from(question.packet)
-        // With a port of its own for each question, nobody who does not see it can guess what an answer must look like.
+        // A random id and a separate port for each query keep an off-path attacker from forging a response.
         packet.writeUInt16BE(randomInt(2 ** 16), 0)
-        const isAnswer = (reply: Buffer): boolean => answers(reply, packet, question.end)
-        const signal = AbortSignal.any([over.signal, AbortSignal.timeout(ANSWER_MS_MAX)])
-        const reply = await (isTcp ? overTcp : overUdp)(server, packet, isAnswer, signal)
-        if (over.signal.aborted) return undefined
+        const isResponse = (reply: Buffer): boolean => isResponseTo(reply, packet, question.end)
+        const signal = AbortSignal.any([abortController.signal, AbortSignal.timeout(UPSTREAM_TIMEOUT_MS)])
+        const reply = await (isTcp ? overTcp : overUdp)(server, packet, isResponse, signal)
+        if (abortController.signal.aborted) return undefined
         if (reply === undefined) continue
         question.packet.copy(reply, 0, 0, 2)
         return reply
       }
       return undefined
     } finally {
-      this.#waiting.delete(over)
+      this.#waiting.delete(abortController)
     }
   }
 
   close(): void {
-    for (const over of this.#waiting) over.abort()
+    for (const abortController of this.#waiting) abortController.abort()
   }
 }
 
-/** Whether a packet answers this very question. */
-function answers(reply: Buffer, packet: Buffer, end: number): boolean {
-  if (reply.length < HEAD_BYTES || reply.readUInt16BE(0) !== packet.readUInt16BE(0)) return false
+/** Whether `reply` is a response to the query in `packet`. */
+function isResponseTo(reply: Buffer, packet: Buffer, end: number): boolean {
+  if (reply.length < HEADER_BYTES || reply.readUInt16BE(0) !== packet.readUInt16BE(0)) return false
   if ((reply.readUInt8(2) & 0x80) === 0) return false
   // Some servers leave the question out when they fail.
   if (reply.readUInt16BE(4) === 0) return (reply.readUInt8(3) & 0xf) !== 0
-  const asked = packet.toString('latin1', HEAD_BYTES, end).toLowerCase()
-  return reply.toString('latin1', HEAD_BYTES, end).toLowerCase() === asked
+  const questionText = packet.toString('latin1', HEADER_BYTES, end).toLowerCase()
+  return reply.toString('latin1', HEADER_BYTES, end).toLowerCase() === questionText
 }
 
-type Ask = (
+type UpstreamExchange = (
   server: DnsAddress,
   packet: Buffer,
-  isAnswer: (reply: Buffer) => boolean,
+  isResponse: (reply: Buffer) => boolean,
   signal: AbortSignal,
 ) => Promise<Buffer | undefined>
 
-const overUdp: Ask = ({ host, port }, packet, isAnswer, signal) => {
+const overUdp: UpstreamExchange = ({ host, port }, packet, isResponse, signal) => {
   const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4')
   const { promise, resolve } = Promise.withResolvers<Buffer | undefined>()
   const end = (): void => resolve(undefined)
   signal.addEventListener('abort', end, { once: true })
   socket.on('error', end).on('message', (reply) => {
-    if (isAnswer(reply)) resolve(reply)
+    if (isResponse(reply)) resolve(reply)
   })
-  // Connected, so that the system lets nobody else's packets in.
-  // Given a callback, `connect` would hand its failure to that, such as a missing route, and not emit 'error'.
+  // The socket is connected, so that the kernel drops packets from other senders.
+  // If `connect` had a callback, a failure such as a missing route would go to the callback and not be emitted as 'error'.
   socket.once('connect', () => socket.send(packet, (error) => error !== null && end())).connect(port, host)
   return promise.finally(() => {
     signal.removeEventListener('abort', end)
@@ -91,17 +91,17 @@ const overUdp: Ask = ({ host, port }, packet, isAnswer, signal) => {
   })
 }
 
-const overTcp: Ask = ({ host, port }, packet, isAnswer, signal) => {
+const overTcp: UpstreamExchange = ({ host, port }, packet, isResponse, signal) => {
   const socket = connect({ host, port })
   const { promise, resolve } = Promise.withResolvers<Buffer | undefined>()
   const end = (): void => resolve(undefined)
   signal.addEventListener('abort', end, { once: true })
-  const frames = new Frames()
+  const frames = new FrameDecoder()
   socket.on('error', end).on('close', end)
   socket.on('data', (chunk: Buffer) => {
-    for (const reply of frames.take(chunk)) if (isAnswer(reply)) resolve(reply)
+    for (const reply of frames.take(chunk)) if (isResponse(reply)) resolve(reply)
   })
-  socket.write(framed(packet))
+  socket.write(encodeFrame(packet))
   return promise.finally(() => {
     signal.removeEventListener('abort', end)
     socket.destroy()

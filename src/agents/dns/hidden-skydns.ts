@@ -1,55 +1,58 @@
 /**
- * Records under `/skydns` below names like `_tcp`, as `_http._tcp.skydns.local`: the store hides them from those who follow what is above.
- * It does not tell of the directories that it makes on the way to them either.
+ * Looks up SkyDNS records below labels that start with an underscore, such as `_http._tcp.skydns.local`.
  *
- * Owns: reading both when they are asked for, how many such questions may wait. Leaves to others: what records say (`skydns.ts`).
+ * The store hides such keys from watches on a parent directory, and does not report the directories that it creates on the path to them
+ * either. So both are read on demand, with a limit on concurrent reads.
  */
 
 import type { ReadBudget } from '../../catalog/read-budget.ts'
-import type { Directories, Entry, SkydnsSource } from './dns-store.ts'
-import { type Found, NOBODY, UNKNOWN } from './endpoint.ts'
+import type { DirectoryReader, SkydnsEntry, SkydnsSource } from './dns-store.ts'
+import { type NameMatch, NO_ENDPOINTS, UNKNOWN } from './endpoint.ts'
 import { findSkydns, SKYDNS, type SkyFolder } from './skydns.ts'
 
-/** Anybody can ask for names that nobody has heard of, and each costs the store a reading. */
-const READING_MAX = 16
+/** Any client can query unknown names, and each such query costs a read from the store. */
+const CONCURRENT_READS_MAX = 16
 
-type Answer = Found | undefined
+type LookupResult = NameMatch | undefined
 
 export class HiddenSkydns {
   readonly #source: () => SkydnsSource
   readonly #ttl: number
-  #reading = 0
+  #readsInFlight = 0
 
-  /** @param ttl of records that do not say theirs. Seconds. */
+  /** @param ttl The default TTL of records, in seconds. */
   constructor(source: () => SkydnsSource, ttl: number) {
     this.#source = source
     this.#ttl = ttl
   }
 
-  /** @param labels of the whole name, in lower case. @returns undefined: nothing stands there. */
-  find(labels: readonly string[], budget?: ReadBudget): Answer | Promise<Answer> {
+  /**
+   * @param labels The labels of the full name, in lower case.
+   * @returns Undefined if the name does not exist.
+   */
+  find(labels: readonly string[], budget?: ReadBudget): LookupResult | Promise<LookupResult> {
     const parts = labels.toReversed()
     // A label may have any byte, and must not lead to other keys.
     if (parts.some((part) => !/^([\w-]+|\*)$/.test(part))) return undefined
     const depth = parts.findLastIndex((part) => part.startsWith('_')) + 1
-    if (depth === 0) return this.#findAbove(parts, this.#knownDepth(parts) + 1)
-    if (this.#reading >= READING_MAX) return UNKNOWN
+    if (depth === 0) return this.#findAncestor(parts, this.#knownDepth(parts) + 1)
+    if (this.#readsInFlight >= CONCURRENT_READS_MAX) return UNKNOWN
     const { hidden } = this.#source()
-    const way = parts.slice(0, depth)
-    return this.#read(hidden, way, (entry) => {
-      const found = entry === undefined ? undefined : findSkydns(treeWith(way, entry), labels, this.#ttl, budget)
-      if (found !== undefined) return { ...found, refresh: () => hidden.refresh(pathOf(way)) }
-      // Below a hidden directory too, others are made for hidden keys alone.
-      return entry === undefined || depth === parts.length ? undefined : this.#findAbove(parts, parts.length)
+    const segments = parts.slice(0, depth)
+    return this.#read(hidden, segments, (entry) => {
+      const found = entry === undefined ? undefined : findSkydns(treeWith(segments, entry), labels, this.#ttl, budget)
+      if (found !== undefined) return { ...found, refresh: () => hidden.refresh(pathOf(segments)) }
+      // A hidden directory may also contain subdirectories that were created only for hidden keys.
+      return entry === undefined || depth === parts.length ? undefined : this.#findAncestor(parts, parts.length)
     })
   }
 
-  /** Goes down one directory at a time. So where nobody uses SkyDNS, one remembered reading answers for all names that do not exist. */
-  #findAbove(parts: readonly string[], depth: number): Answer | Promise<Answer> {
-    if (depth > parts.length) return NOBODY
-    if (this.#reading >= READING_MAX) return undefined
-    return this.#read(this.#source().above, parts.slice(0, depth), (entry) =>
-      typeof entry === 'object' ? this.#findAbove(parts, depth + 1) : undefined,
+  /** Descends one directory at a time. So if SkyDNS is not in use, one cached read covers all nonexistent names. */
+  #findAncestor(parts: readonly string[], depth: number): LookupResult | Promise<LookupResult> {
+    if (depth > parts.length) return NO_ENDPOINTS
+    if (this.#readsInFlight >= CONCURRENT_READS_MAX) return undefined
+    return this.#read(this.#source().ancestors, parts.slice(0, depth), (entry) =>
+      typeof entry === 'object' ? this.#findAncestor(parts, depth + 1) : undefined,
     )
   }
 
@@ -63,27 +66,27 @@ export class HiddenSkydns {
   }
 
   #read(
-    directories: Directories,
-    way: readonly string[],
-    then: (entry: Entry) => Answer | Promise<Answer>,
-  ): Answer | Promise<Answer> {
-    const entry = directories.read(pathOf(way))
+    directories: DirectoryReader,
+    segments: readonly string[],
+    then: (entry: SkydnsEntry) => LookupResult | Promise<LookupResult>,
+  ): LookupResult | Promise<LookupResult> {
+    const entry = directories.read(pathOf(segments))
     if (!(entry instanceof Promise)) return then(entry)
-    this.#reading += 1
+    this.#readsInFlight += 1
     return entry.then((late) => {
-      this.#reading -= 1
+      this.#readsInFlight -= 1
       return then(late)
     })
   }
 }
 
-function pathOf(way: readonly string[]): string {
-  return `${SKYDNS}/${way.join('/')}`
+function pathOf(segments: readonly string[]): string {
+  return `${SKYDNS}/${segments.join('/')}`
 }
 
-/** A tree that has nothing but this entry. */
-function treeWith(way: readonly string[], entry: SkyFolder | string): SkyFolder {
-  return way.reduceRight<SkyFolder | string>(
+/** Builds a tree that contains only this entry. */
+function treeWith(segments: readonly string[], entry: SkyFolder | string): SkyFolder {
+  return segments.reduceRight<SkyFolder | string>(
     (below, part) =>
       typeof below === 'string'
         ? { folders: new Map(), values: new Map([[part, below]]) }

@@ -1,8 +1,7 @@
 /**
- * Addresses of hosts elsewhere, for services that are registered by a name.
+ * Resolves external host names, for services that are registered with a host name instead of an address.
  *
- * Owns: asking the servers for other names, or else this machine; remembering what they said for as long as they allow. Leaves to others: who is asked for
- * (`zone.ts`), passing on questions of clients (`forward.ts`).
+ * Uses the upstream servers, or the system resolver if there are none, and caches the results for their TTL.
  */
 
 import { Resolver } from 'node:dns/promises'
@@ -10,72 +9,80 @@ import { formatAddress } from '../../catalog/names.ts'
 import { dnsCache } from '../../platform/dns-cache.ts'
 import type { DnsAddress } from './settings.ts'
 
-/** Names that are remembered; the oldest goes first. */
+/** The most names cached. The oldest is evicted first. */
 const HOSTS_MAX = 1_000
 const TIMEOUT_MS = 2_000
-/** What is not there, or comes without a TTL, is asked about again after so long. What may be remembered for longer is, too. Milliseconds. */
-const NOTHING_MS = 5_000
-const KEPT_MS_MAX = 300_000
+/** How long negative results and results without a TTL are cached. Other results are cached for at most `CACHE_MS_MAX`. */
+const CACHE_MS_DEFAULT = 5_000
+const CACHE_MS_MAX = 300_000
 
-interface Known {
+interface CachedLookup {
   readonly addresses: Promise<readonly string[] | undefined>
   untilMs: number
 }
 
-export class Hosts {
+export class HostResolver {
   readonly #resolver: Resolver | undefined
-  readonly #known = new Map<string, Known>()
+  readonly #cache = new Map<string, CachedLookup>()
 
-  /** @param servers none: this machine's own resolver is asked, which knows `/etc/hosts` too. */
+  /** @param servers If empty, the system resolver is used, which also reads `/etc/hosts`. */
   constructor(servers: readonly DnsAddress[]) {
     if (servers.length === 0) return
     this.#resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 2 })
     this.#resolver.setServers(servers.map((server) => formatAddress(server)))
   }
 
-  /** The last answer stands while nobody answers; undefined: there is none. Never rejects. */
+  /** If no server responds, returns the previous result, or undefined if there is none. Never rejects. */
   lookUp(host: string, family: 4 | 6): Promise<readonly string[] | undefined> {
     const key = `${family} ${host.toLowerCase()}`
-    const known = this.#known.get(key)
-    if (known !== undefined && known.untilMs > performance.now()) return known.addresses
-    const before = known?.addresses
-    const asked: Known = {
-      addresses: this.#ask(host, family, (untilMs) => (asked.untilMs = untilMs)).then((found) => found ?? before),
+    const cached = this.#cache.get(key)
+    if (cached !== undefined && cached.untilMs > performance.now()) return cached.addresses
+    const before = cached?.addresses
+    const lookup: CachedLookup = {
+      addresses: this.#resolve(host, family, (untilMs) => (lookup.untilMs = untilMs)).then((found) => found ?? before),
       untilMs: Infinity,
     }
-    this.#known.delete(key)
-    this.#known.set(key, asked)
-    for (const oldest of this.#known.keys()) {
-      if (this.#known.size <= HOSTS_MAX) break
-      this.#known.delete(oldest)
+    this.#cache.delete(key)
+    this.#cache.set(key, lookup)
+    for (const oldest of this.#cache.keys()) {
+      if (this.#cache.size <= HOSTS_MAX) break
+      this.#cache.delete(oldest)
     }
-    return asked.addresses
+    return lookup.addresses
   }
 
   close(): void {
     this.#resolver?.cancel()
   }
 
-  async #ask(host: string, family: 4 | 6, keep: (untilMs: number) => void): Promise<readonly string[] | undefined> {
+  async #resolve(
+    host: string,
+    family: 4 | 6,
+    setExpiry: (untilMs: number) => void,
+  ): Promise<readonly string[] | undefined> {
     try {
-      if (this.#resolver === undefined) return await askMachine(host, family).finally(() => keep(soon()))
+      if (this.#resolver === undefined)
+        return await resolveWithSystem(host, family).finally(() => setExpiry(defaultExpiry()))
       const records =
         family === 4
           ? await this.#resolver.resolve4(host, { ttl: true })
           : await this.#resolver.resolve6(host, { ttl: true })
       const ttl = Math.min(...records.map((record) => record.ttl))
-      keep(performance.now() + Math.min(KEPT_MS_MAX, ttl * 1000))
+      setExpiry(performance.now() + Math.min(CACHE_MS_MAX, ttl * 1000))
       return records.map(({ address }) => address)
     } catch (error) {
-      keep(soon())
+      setExpiry(defaultExpiry())
       const code = error instanceof Error && 'code' in error ? error.code : undefined
       return code === 'ENODATA' || code === 'ENOTFOUND' ? [] : undefined
     }
   }
 }
 
-/** The lookup cannot be cancelled, so only the waiting for it ends. A "no such name" that comes too late counts the next time. */
-function askMachine(host: string, family: 4 | 6): Promise<readonly string[] | undefined> {
+/**
+ * The lookup cannot be cancelled, so a timeout only ends the wait. A "no such name" result that arrives too late is used by the next
+ * lookup.
+ */
+function resolveWithSystem(host: string, family: 4 | 6): Promise<readonly string[] | undefined> {
   return new Promise((done, failed) => {
     const timer = setTimeout(() => done(dnsCache.isGone(host) ? [] : undefined), 2 * TIMEOUT_MS).unref()
     dnsCache
@@ -85,6 +92,6 @@ function askMachine(host: string, family: 4 | 6): Promise<readonly string[] | un
   })
 }
 
-function soon(): number {
-  return performance.now() + NOTHING_MS
+function defaultExpiry(): number {
+  return performance.now() + CACHE_MS_DEFAULT
 }

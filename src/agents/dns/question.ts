@@ -1,83 +1,82 @@
 /**
- * Reading what somebody sent.
+ * Parses an incoming DNS packet into a question, a rejection with an error code, or nothing if the packet must be ignored.
  *
- * Owns: what is a question, what is answered by an error and what by silence. Pure. Answers are never answered: two servers would go
- * on for ever. Leaves to others: the names (`zone.ts`).
+ * Responses are always ignored, because two servers could otherwise reply to each other forever.
  */
 import { type DecodedPacket, decode } from 'dns-packet'
 
-/** Codes of answers. Source: RFC 1035, 4.1.1; RFC 6891, 9. */
+/** Response codes. Source: RFC 1035, 4.1.1; RFC 6891, 9. */
 export const RCODE = {
-  done: 0,
-  badFormat: 1,
-  failed: 2,
-  noName: 3,
-  notImplemented: 4,
-  refused: 5,
-  badVersion: 16,
+  NOERROR: 0,
+  FORMERR: 1,
+  SERVFAIL: 2,
+  NXDOMAIN: 3,
+  NOTIMP: 4,
+  REFUSED: 5,
+  BADVERS: 16,
 } as const
 
-export interface Question {
-  /** The packet as it came. */
+export interface DnsQuestion {
+  /** The packet as received. */
   readonly packet: Buffer
-  /** Where the question ends in it: behind its name, type and class. */
+  /** The offset in the packet at which the question section ends, after its name, type and class. */
   readonly end: number
-  /** In lower case, without the last dot; empty: the root. */
+  /** In lower case, without the trailing dot. Empty for the root. */
   readonly name: string
   readonly type: number
-  /** What a client says of itself by EDNS; undefined: it does not know it. */
+  /** The client's EDNS options, or undefined if it does not use EDNS. */
   readonly edns: Edns | undefined
 }
 
 export interface Edns {
-  /** Bytes of an answer that it takes over UDP. */
+  /** The largest UDP response that the client accepts. */
   readonly bytesMax: number
-  /** It wants signatures, and wants to have that repeated. */
-  readonly wantsSignatures: boolean
+  /** The DO bit: the client accepts DNSSEC records. The response must echo it. */
+  readonly dnssecOk: boolean
 }
 
-/** What is no question that can be answered, with the code that says so. */
-export interface Refusal extends Pick<Question, 'packet' | 'end' | 'edns'> {
+/** A query that cannot be answered, with the response code to send. */
+export interface RejectedQuery extends Pick<DnsQuestion, 'packet' | 'end' | 'edns'> {
   readonly rcode: number
 }
 
-export const HEAD_BYTES = 12
+export const HEADER_BYTES = 12
 const CLASS_IN = 1
 const OPCODE_MASK = 0x7800
 const RESPONSE_BIT = 0x8000
 
-/** Undefined: nothing is said to this. */
-export function readQuestion(packet: Buffer): Question | Refusal | undefined {
-  if (packet.length < HEAD_BYTES) return undefined
+/** Returns undefined if the packet must not get a response. */
+export function parseQuestion(packet: Buffer): DnsQuestion | RejectedQuery | undefined {
+  if (packet.length < HEADER_BYTES) return undefined
   const flags = packet.readUInt16BE(2)
   if ((flags & RESPONSE_BIT) !== 0) return undefined
-  const refuse = (rcode: number, end = HEAD_BYTES, edns?: Edns): Refusal => ({ packet, end, edns, rcode })
-  if ((flags & OPCODE_MASK) !== 0) return refuse(RCODE.notImplemented)
-  // One question, no answers, and beside it an EDNS record or a signature.
+  const refuse = (rcode: number, end = HEADER_BYTES, edns?: Edns): RejectedQuery => ({ packet, end, edns, rcode })
+  if ((flags & OPCODE_MASK) !== 0) return refuse(RCODE.NOTIMP)
+  // Expect one question, no answer or authority records, and at most two additional records (EDNS and a signature).
   if (packet.readUInt32BE(4) !== 0x10000 || packet.readUInt16BE(8) !== 0 || packet.readUInt16BE(10) > 2)
-    return refuse(RCODE.badFormat)
+    return refuse(RCODE.FORMERR)
   const end = endOfQuestion(packet)
-  let read: DecodedPacket
+  let decoded: DecodedPacket
   try {
-    if (end === undefined) return refuse(RCODE.badFormat)
-    read = decode(packet)
+    if (end === undefined) return refuse(RCODE.FORMERR)
+    decoded = decode(packet)
   } catch {
-    return refuse(RCODE.badFormat)
+    return refuse(RCODE.FORMERR)
   }
-  const [{ name = '.' } = {}] = read.questions ?? []
-  const options = (read.additionals ?? []).filter((record) => record.type === 'OPT')
+  const [{ name = '.' } = {}] = decoded.questions ?? []
+  const options = (decoded.additionals ?? []).filter((record) => record.type === 'OPT')
   const [option] = options
-  const edns = option === undefined ? undefined : { bytesMax: option.udpPayloadSize, wantsSignatures: option.flag_do }
-  if (options.length > 1) return refuse(RCODE.badFormat, end)
-  if (option !== undefined && option.ednsVersion !== 0) return refuse(RCODE.badVersion, end, edns)
-  if (packet.readUInt16BE(end - 2) !== CLASS_IN) return refuse(RCODE.refused, end, edns)
+  const edns = option === undefined ? undefined : { bytesMax: option.udpPayloadSize, dnssecOk: option.flag_do }
+  if (options.length > 1) return refuse(RCODE.FORMERR, end)
+  if (option !== undefined && option.ednsVersion !== 0) return refuse(RCODE.BADVERS, end, edns)
+  if (packet.readUInt16BE(end - 2) !== CLASS_IN) return refuse(RCODE.REFUSED, end, edns)
   const type = packet.readUInt16BE(end - 4)
   return { packet, end, name: name === '.' ? '' : name.toLowerCase(), type, edns }
 }
 
-/** Undefined: there is no whole question with a name of its own, which is what a reply repeats. */
+/** Returns undefined unless the packet has a complete question with an uncompressed name, which the reply can echo. */
 function endOfQuestion(packet: Buffer): number | undefined {
-  let at = HEAD_BYTES
+  let at = HEADER_BYTES
   for (let length = packet[at]; length !== 0; length = packet[at]) {
     if (length === undefined || length > 63) return undefined
     at += length + 1

@@ -1,25 +1,25 @@
 /**
- * Records of one answer that take turns in being the first, since most programs take the first.
+ * A set of encoded records that is rotated by weight in each response, because most clients use the first record.
  *
- * Owns: how many fit, and who of them is first, by weight. Pure: chance comes from the caller.
+ * The caller supplies the random number.
  */
 import { unpooled } from '../../platform/unpooled.ts'
 import type { DnsRecord } from './record.ts'
 
 export class RecordSet {
   readonly count: number
-  /** For each record, what is told beside it. Empty if none has that. */
+  /** For each record, its entry for the additional section. Empty if no record has one. */
   readonly extras: readonly (Buffer | undefined)[]
-  /** Of all records, with what is told beside them. */
+  /** The total size of the records and their additional records. */
   readonly bytes: number
-  /** All records in a row. A buffer for each would take ten times the memory. */
+  /** All records, concatenated. A separate buffer for each would take ten times the memory. */
   readonly #packed: Buffer
-  /** Where each begins there, and where the last ends. */
+  /** The offset of each record in `#packed`, followed by the end offset. */
   readonly #starts = [0]
-  /** For each record the weights up to it; undefined: all weigh the same. */
-  readonly #sums: readonly number[] | undefined
+  /** Undefined if all weights are equal. */
+  readonly #cumulativeWeights: readonly number[] | undefined
 
-  /** @param weights for each record; missing: all weigh the same. */
+  /** @param weights One weight per record. Equal weights by default. */
   constructor(records: readonly DnsRecord[], weights: readonly number[] = []) {
     this.count = records.length
     this.#packed = unpooled(Buffer.concat(records.map(({ bytes }) => bytes)))
@@ -28,38 +28,41 @@ export class RecordSet {
     this.bytes = records.reduce((sum, { bytes, extra }) => sum + bytes.length + (extra?.length ?? 0), 0)
     if (weights.every((weight) => weight === weights[0])) return
     let sum = 0
-    this.#sums = weights.map((weight) => {
+    this.#cumulativeWeights = weights.map((weight) => {
       sum += weight
       return sum
     })
   }
 
-  /** How many of the records, from the first on, fit into so many bytes. */
-  fitting(bytesMax: number): number {
+  /** Returns how many records, counted from the first, fit into `bytesMax` bytes. */
+  countThatFit(bytesMax: number): number {
     if (this.#packed.length <= bytesMax) return this.count
     return Math.max(0, this.#starts.findIndex((start) => start > bytesMax) - 1)
   }
 
-  /** Writes the first `count` records, beginning with the one at `first`. @returns how many bytes that were. */
+  /**
+   * Writes the first `count` records, rotated to begin at index `first`.
+   * @returns The number of bytes written.
+   */
   copy(into: Buffer, at: number, first: number, count: number): number {
     const written = this.#packed.copy(into, at, this.#starts[first], this.#starts[count])
     return written + this.#packed.copy(into, at + written, 0, this.#starts[first])
   }
 
   /**
-   * The place of the record that comes first; the others follow in their order, round.
+   * Picks the index of the record that is sent first. The others follow in order, wrapping around.
    *
-   * @param chance from 0 to below 1.
-   * @param count of the records that are sent.
+   * @param random A number in [0, 1).
+   * @param count The number of records that are sent.
    */
-  first(chance: number, count: number): number {
-    if (this.#sums === undefined) return Math.floor(chance * count)
-    const wanted = chance * (this.#sums[count - 1] ?? 0)
+  first(random: number, count: number): number {
+    if (this.#cumulativeWeights === undefined) return Math.floor(random * count)
+    const threshold = random * (this.#cumulativeWeights[count - 1] ?? 0)
     let low = 0
     let high = count - 1
     while (low < high) {
       const middle = (low + high) >> 1
-      if ((this.#sums[middle] ?? 0) > wanted) high = middle
+      if ((this.#cumulativeWeights[middle] ?? 0) > threshold) high = middle
       else low = middle + 1
     }
     return low

@@ -1,8 +1,8 @@
 /**
- * The hidden directories of the records of all services, followed over few connections.
+ * Watches the hidden record directories of all services over a small number of connections.
  *
- * Owns: which of them share a stream, and what is done where the servers have none. Leaves to others: fail-over and lost events (the client),
- * telling of an outage (`subtree.ts`, which meets the same).
+ * Directories are grouped into shared streams. If the servers do not support streams, each directory is watched or polled separately. The
+ * client handles failover and lost events, and `subtree.ts` logs outages.
  */
 import { setMaxListeners } from 'node:events'
 import type { ValuesById } from '../../catalog/instance-list.ts'
@@ -14,45 +14,45 @@ import { NoStreams } from '../../client/watch/stream.ts'
 import { foldersOf } from '../../client/watch/view.ts'
 import { pause } from '../../platform/backoff.ts'
 
-/** Directories on one stream. When one joins, the others are read again. */
+/** The most directories on one stream. When a directory is added, the others in its group are read again. */
 const GROUP_MAX = 64
-/** Without streams each directory takes a connection. Those beyond are read every `AGAIN_MS`. */
+/** Without streams, each directory needs its own connection. Directories beyond this limit are read every `RETRY_INTERVAL_MS`. */
 const POLLS_MAX = 256
-/** Also how long a refusal stands. Milliseconds. */
-const AGAIN_MS = 10_000
-/** Services that come within this time of each other join at once. Milliseconds. */
-const GATHER_MS = 20
+/** The interval for polling, and for retrying after a refusal. */
+const RETRY_INTERVAL_MS = 10_000
+/** Services that appear within this time of each other cause only one restart of the stream. */
+const DEBOUNCE_MS = 20
 
-interface Group {
+interface StreamGroup {
   readonly paths: Set<string>
-  over?: AbortController
+  abortController?: AbortController
 }
 
 export class RecordStreams {
   readonly #client: ClusterClient
   readonly #signal: AbortSignal
   readonly #onRecords: (path: string, records: ValuesById) => void
-  readonly #groups = new Set<Group>()
+  readonly #groups = new Set<StreamGroup>()
   readonly #running = new Set<Promise<unknown>>()
   #polls = 0
 
-  /** @param onRecords Hears of each change. A directory that we may not read is empty. */
+  /** @param onRecords Called on each change. A directory that we may not read is reported as empty. */
   constructor(client: ClusterClient, signal: AbortSignal, onRecords: (path: string, records: ValuesById) => void) {
     this.#client = client
     this.#signal = signal
     this.#onRecords = onRecords
   }
 
-  /** From now on these are followed. Others may still be told of, until their stream begins anew. */
+  /** Sets the directories to watch. Removed directories may still be reported until their stream restarts. */
   follow(paths: Iterable<string>): void {
     const fresh = new Set(paths)
     for (const group of this.#groups) {
       for (const path of group.paths) if (!fresh.delete(path)) group.paths.delete(path)
       if (group.paths.size > 0) continue
-      group.over?.abort()
+      group.abortController?.abort()
       this.#groups.delete(group)
     }
-    const grown = new Set<Group>()
+    const grown = new Set<StreamGroup>()
     for (const path of fresh) {
       const group = [...this.#groups].find(({ paths }) => paths.size < GROUP_MAX) ?? { paths: new Set() }
       group.paths.add(path)
@@ -67,60 +67,60 @@ export class RecordStreams {
     await Promise.all(this.#running)
   }
 
-  #restart(group: Group): void {
-    group.over?.abort()
-    group.over = new AbortController()
-    const signal = AbortSignal.any([this.#signal, group.over.signal])
-    // Each directory may wait on it.
+  #restart(group: StreamGroup): void {
+    group.abortController?.abort()
+    group.abortController = new AbortController()
+    const signal = AbortSignal.any([this.#signal, group.abortController.signal])
+    // Every directory may add a listener to the signal.
     setMaxListeners(0, signal)
-    this.#keep(this.#together([...group.paths], signal))
+    this.#track(this.#followGroup([...group.paths], signal))
   }
 
-  #keep(work: Promise<void>): void {
+  #track(work: Promise<void>): void {
     this.#running.add(work)
     void work.then(() => this.#running.delete(work))
   }
 
-  async #together(all: readonly string[], signal: AbortSignal): Promise<void> {
-    await pause(GATHER_MS, signal)
+  async #followGroup(all: readonly string[], signal: AbortSignal): Promise<void> {
+    await pause(DEBOUNCE_MS, signal)
     const paths = new Set(all)
     const separate = (path: string): void => {
       paths.delete(path)
-      this.#keep(this.#alone(path, signal))
+      this.#track(this.#followSingle(path, signal))
     }
     const onRefused = (path: string, error: Error): void => {
-      // A refused login concerns all of them, and they stay together.
+      // Rejected credentials affect all directories, so the group is not split.
       if (error instanceof ApiError && error.login === 'refused') throw error
       separate(path)
     }
     while (!signal.aborted && paths.size > 0) {
       try {
-        await this.#tell([...paths], { signal, onRefused })
+        await this.#streamRecords([...paths], { signal, onRefused })
       } catch (error) {
         // One path that is too long for a stream must not keep the others from being followed.
         if (error instanceof NoStreams || (error instanceof ApiError && error.status === 400))
           for (const path of paths) separate(path)
       }
-      await pause(AGAIN_MS, signal)
+      await pause(RETRY_INTERVAL_MS, signal)
     }
   }
 
-  async #alone(path: string, signal: AbortSignal): Promise<void> {
+  async #followSingle(path: string, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const mayPoll = this.#polls < POLLS_MAX
       if (mayPoll) this.#polls += 1
       try {
-        if (mayPoll) await this.#tell([path], { signal })
+        if (mayPoll) await this.#streamRecords([path], { signal })
         else this.#onRecords(path, (await readValues(this.#client, path, { signal })).values)
       } catch (error) {
         if (isForbidden(error)) this.#onRecords(path, new Map())
       }
       if (mayPoll) this.#polls -= 1
-      await pause(AGAIN_MS, signal)
+      await pause(RETRY_INTERVAL_MS, signal)
     }
   }
 
-  async #tell(paths: readonly string[], options: FollowTogetherOptions): Promise<void> {
+  async #streamRecords(paths: readonly string[], options: FollowTogetherOptions): Promise<void> {
     for await (const views of this.#client.followTogether(paths, options)) {
       if (options.signal?.aborted === true) return
       for (const [path, { nodes }] of views) this.#onRecords(path, foldersOf(path, nodes).top.values)

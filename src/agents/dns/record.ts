@@ -1,38 +1,36 @@
 /**
- * Records as bytes, made once and sent many times.
- *
- * Owns: their form on the wire, by the library; what is a name that DNS can carry; addresses as names. Pure. Leaves to others: which
- * records a name has (`zone.ts`), putting them into a reply (`reply.ts`).
+ * Encodes DNS records in wire format, so that they can be cached and sent many times. Also validates names, and converts between IP
+ * addresses and labels.
  */
 import { type Answer as AnyRecord, encode } from 'dns-packet'
 
-/** Numbers of the types that are served. Source: RFC 1035, 3.2.2; 3596; 2782. */
+/** The codes of the supported record types. Source: RFC 1035, 3.2.2; 3596; 2782. */
 export const TYPE = { a: 1, ns: 2, cname: 5, soa: 6, txt: 16, aaaa: 28, srv: 33, any: 255 } as const
 
-/** A record as bytes. */
+/** An encoded record. */
 export interface DnsRecord {
   readonly bytes: Buffer
-  /** Of another name that this one mentions: its address, for the additional section. */
+  /** The address record of the name that this record refers to, for the additional section. */
   readonly extra?: Buffer | undefined
 }
 
 /** Bytes before the first record of a packet without questions. */
-const HEAD_BYTES = 12
-/** Stands for the name in the question, which is always at the same place. Source: RFC 1035, 4.1.4. */
-const ASKED_NAME = Buffer.from([0xc0, HEAD_BYTES])
-/** Labels, and names with their lengths and the root. Source: RFC 1035, 2.3.4. */
+const HEADER_BYTES = 12
+/** A compression pointer to the question's name, which is always at the same offset. Source: RFC 1035, 4.1.4. */
+const QNAME_POINTER = Buffer.from([0xc0, HEADER_BYTES])
+/** Size limits for a label, and for a name including its length bytes and the root label. Source: RFC 1035, 2.3.4. */
 const LABEL_BYTES_MAX = 63
 const NAME_BYTES_MAX = 255
 /** A string of a TXT record has its length in one byte. */
 const STRING_BYTES_MAX = 255
 
-/** A record of the name that is asked for (`name: '.'`), or of another. */
+/** Encodes a record. The name `'.'` is a placeholder for the queried name. */
 export function recordBytes(record: AnyRecord): Buffer {
-  const bytes = encode({ type: 'response', answers: [record] }).subarray(HEAD_BYTES)
-  return record.name === '.' ? Buffer.concat([ASKED_NAME, bytes.subarray(1)]) : bytes
+  const bytes = encode({ type: 'response', answers: [record] }).subarray(HEADER_BYTES)
+  return record.name === '.' ? Buffer.concat([QNAME_POINTER, bytes.subarray(1)]) : bytes
 }
 
-/** Strings of a TXT record, long ones cut into several. */
+/** Encodes the strings of a TXT record, splitting any that are too long. */
 export function txtStrings(texts: readonly string[]): Buffer[] {
   return texts.flatMap((text) => {
     const bytes = Buffer.from(text)
@@ -41,7 +39,7 @@ export function txtStrings(texts: readonly string[]): Buffer[] {
   })
 }
 
-/** Whether a name can stand in a record: printable, with labels of 1 to 63 bytes. */
+/** Whether a name is valid in a record: printable, with labels of 1 to 63 bytes. */
 export function isDnsName(name: string): boolean {
   return (
     name.length <= NAME_BYTES_MAX - 2 &&
@@ -50,14 +48,14 @@ export function isDnsName(name: string): boolean {
   )
 }
 
-/** The label that stands for an address, as Consul writes it: `0a000005` is 10.0.0.5. */
+/** Encodes an IP address as a label, as Consul does: `0a000005` is 10.0.0.5. */
 export function labelOfAddress(address: string): string {
   const type = address.includes(':') ? 'AAAA' : 'A'
   const bytes = recordBytes({ type, name: '.', data: address })
   return bytes.subarray(type === 'A' ? -4 : -16).toString('hex')
 }
 
-/** The address for which such a label stands; undefined: it is none. */
+/** Decodes a label made by `labelOfAddress`. Returns undefined for any other label. */
 export function addressOfLabel(label: string): string | undefined {
   if (/^[0-9a-f]{8}$/.test(label)) return [...Buffer.from(label, 'hex')].join('.')
   if (/^[0-9a-f]{32}$/.test(label)) return (label.match(/.{4}/g) ?? []).join(':')

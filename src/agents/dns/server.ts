@@ -1,7 +1,7 @@
 /**
- * Registered services by DNS: the whole server, for `muster dns` and within musterd.
+ * The DNS server for registered services, used by `muster dns` and within musterd.
  *
- * Owns: what is connected to what, the order of start and end. Leaves to others: everything else (`DESIGN.md`).
+ * It connects the components, and starts and stops them in order. See `DESIGN.md`.
  */
 
 import type { AgentLog } from '../log.ts'
@@ -9,34 +9,34 @@ import { ADDRESSES_MAX } from './datagrams.ts'
 import type { DnsStore, ServiceSource, SkydnsSource } from './dns-store.ts'
 import { FORWARDED_MAX, Forwarder } from './forward.ts'
 import { HiddenSkydns } from './hidden-skydns.ts'
-import { Hosts } from './hosts.ts'
+import { HostResolver } from './hosts.ts'
 import { Responder } from './responder.ts'
 import { ServiceNames } from './services.ts'
 import { type DnsAddress, type DnsSettings, isAnyAddress } from './settings.ts'
 import { CONNECTIONS_MAX, DnsSockets } from './sockets.ts'
 import { Zone } from './zone.ts'
 
-/** How many files a server of names may have open: whoever lives in the same process has to have others left. */
+/** Returns the most file descriptors that the DNS server can use, so that the rest of the process can leave room for them. */
 export function dnsFilesMax({ listen, forward }: Pick<DnsSettings, 'listen' | 'forward'>): number {
   const ownSockets = listen.filter(({ host }) => isAnyAddress(host)).length * ADDRESSES_MAX
   return listen.length * (CONNECTIONS_MAX + 2) + ownSockets + (forward.length === 0 ? 0 : FORWARDED_MAX)
 }
 
 export class DnsServer {
-  readonly #over: AbortController
+  readonly #shutdown: AbortController
   readonly #sockets: readonly DnsSockets[]
   readonly #followers: readonly Promise<void>[]
   readonly #forwarder: Forwarder
-  readonly #hosts: Hosts
+  readonly #hosts: HostResolver
 
   private constructor(
-    over: AbortController,
+    shutdown: AbortController,
     sockets: readonly DnsSockets[],
     followers: readonly Promise<void>[],
     forwarder: Forwarder,
-    hosts: Hosts,
+    hosts: HostResolver,
   ) {
-    this.#over = over
+    this.#shutdown = shutdown
     this.#sockets = sockets
     this.#followers = followers
     this.#forwarder = forwarder
@@ -44,8 +44,8 @@ export class DnsServer {
   }
 
   /**
-   * Listens at once. Until the store was read, names of ours are answered by SERVFAIL, upon which clients ask again.
-   * @param isTooOld While it says so, names of ours get SERVFAIL, and resolvers ask their next server.
+   * Starts listening immediately. Until the store has been read, names in our domains get SERVFAIL, and clients retry.
+   * @param isTooOld While it returns true, names in our domains get SERVFAIL, so that resolvers try their next server.
    * @throws DnsError `MUSTER_DNS_LISTEN`
    */
   static async open(
@@ -54,10 +54,10 @@ export class DnsServer {
     log: AgentLog,
     isTooOld?: () => boolean,
   ): Promise<DnsServer> {
-    const over = new AbortController()
+    const shutdown = new AbortController()
     const { ttl, forward } = settings
     const forwarder = new Forwarder(forward)
-    const hosts = new Hosts(forward)
+    const hosts = new HostResolver(forward)
     let sources: { readonly skydns: SkydnsSource; readonly services: ServiceSource } | undefined
     const services = new ServiceNames(() => sources?.services as ServiceSource, ttl, store.onTooManyServices)
     const skydns = (): SkydnsSource => sources?.skydns as SkydnsSource
@@ -65,7 +65,7 @@ export class DnsServer {
       services,
       skydns: () => skydns().top,
       hiddenSkydns: new HiddenSkydns(skydns, ttl),
-      turns: store.turns,
+      scheduler: store.scheduler,
       index: () => {
         const [one, other] = [sources?.services.index, sources?.skydns.index]
         return one === undefined || other === undefined ? undefined : Math.max(one, other)
@@ -81,23 +81,23 @@ export class DnsServer {
       throw error
     }
     const servicesChanged = (isStructural: boolean, names?: ReadonlySet<string>): void => {
-      if (isStructural) services.forget()
-      zone.forget(isStructural ? undefined : names)
+      if (isStructural) services.invalidate()
+      zone.invalidate(isStructural ? undefined : names)
     }
     sources = {
-      skydns: store.openSkydns(over.signal, () => zone.forget()),
-      services: store.openServices(over.signal, servicesChanged),
+      skydns: store.openSkydns(shutdown.signal, () => zone.invalidate()),
+      services: store.openServices(shutdown.signal, servicesChanged),
     }
-    return new DnsServer(over, sockets, [sources.skydns.done, sources.services.done], forwarder, hosts)
+    return new DnsServer(shutdown, sockets, [sources.skydns.done, sources.services.done], forwarder, hosts)
   }
 
-  /** With true ports. */
+  /** The bound addresses, with the ports that were actually assigned. */
   get addresses(): readonly DnsAddress[] {
     return this.#sockets.map(({ address }) => address)
   }
 
   async close(): Promise<void> {
-    this.#over.abort()
+    this.#shutdown.abort()
     this.#forwarder.close()
     this.#hosts.close()
     await Promise.all([...this.#sockets.map((each) => each.close()), ...this.#followers])

@@ -1,156 +1,161 @@
 /**
- * Names of registered services: `web`, `v2.web` by tag, `ID.web`, `_web._tcp`. What stands behind them (`.service.muster`) is the
- * zone's.
+ * Maps DNS names to registered services and their instances: `web`, `v2.web` (by tag), `ID.web`, `_web._tcp`. The zone strips the suffix
+ * (`.service.muster`) first.
  *
- * Owns: which service is meant by a name, which of its instances. DNS knows no upper case, so `cAdvisor` is found as `cadvisor`; and
- * `production/api` is `api.production`, as parts of names go from the smallest to the largest. Leaves to others: the instances (the source).
+ * DNS ignores case, so `cAdvisor` is found as `cadvisor`. Labels go from most to least specific, so `production/api` is `api.production`.
  *
- * Every name above an existing one exists. Resolvers ask label by label, and take "no such name" for all that is below it (RFC 8020).
+ * Every ancestor of an existing name exists too, because resolvers query label by label and apply NXDOMAIN to the whole subtree (RFC 8020).
  */
 import { toDnsLabel } from '../../catalog/layouts/skydns2.ts'
 import type { ReadBudget } from '../../catalog/read-budget.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { ServiceSource } from './dns-store.ts'
-import { type Endpoint, type Found, NOBODY } from './endpoint.ts'
+import { type DnsEndpoint, type NameMatch, NO_ENDPOINTS } from './endpoint.ts'
 
-/** What an SRV record can say of priority and weight. Records of instances have whatever somebody wrote. */
+/** The largest priority and weight in an SRV record. Instance records may contain larger values. */
 const U16_MAX = 65_535
-/** Names of services, and those above them. The table is made anew in one go when a service comes or goes. Later services are left out. */
+/**
+ * The most service names and ancestor names in the table. Further services are omitted. The table is rebuilt synchronously when a service
+ * is added or removed.
+ */
 const NAMES_MAX = 100_000
-/** Services whose names differ only in case. */
-const SPELLINGS_MAX = 16
-/** No question can be longer. */
+/** The most services whose names differ only in case. */
+const CASE_VARIANTS_MAX = 16
+/** The longest name that a query can contain. */
 const NAME_CHARS_MAX = 253
 
-type Instances = readonly ServiceInstance[]
+type InstanceList = readonly ServiceInstance[]
 
-/** One way to read a name. */
-interface Reading {
-  /** As the source calls them. Two that differ only in case are one here. */
+/** One way to parse a DNS name into a service and a filter for its instances. */
+interface Interpretation {
+  /** The service names as spelled in the store. Names that differ only in case are merged. */
   readonly services: readonly string[]
-  /** Undefined: the name does not exist. Empty: it is only above one that does. */
-  choose(instances: Instances): Instances | undefined
+  /** Returns undefined if the name does not exist, and an empty list if it is only an ancestor of an existing name. */
+  choose(instances: InstanceList): InstanceList | undefined
 }
 
-interface Names {
+interface NameTable {
   readonly services: ReadonlyMap<string, readonly string[]>
-  /** Those that have a service below them; the empty one too. */
-  readonly above: ReadonlySet<string>
-  readonly isWhole: boolean
+  /** The names that have a service below them, including the empty name. */
+  readonly ancestors: ReadonlySet<string>
+  readonly isComplete: boolean
 }
 
 export class ServiceNames {
   readonly #source: () => ServiceSource
   readonly #ttl: number
   readonly #onTooMany: () => void
-  #names: Names | undefined
+  #names: NameTable | undefined
 
-  /** @param ttl Seconds for which others may remember an answer. */
+  /** @param ttl How long resolvers may cache an answer, in seconds. */
   constructor(source: () => ServiceSource, ttl: number, onTooMany: () => void) {
     this.#onTooMany = onTooMany
     this.#source = source
     this.#ttl = ttl
   }
 
-  /** False: a name that is not found may be that of a service all the same. */
-  get isWhole(): boolean {
-    return this.#names?.isWhole !== false
+  /** False if services were omitted from the table. A name that is not found may then still exist. */
+  get isComplete(): boolean {
+    return this.#names?.isComplete !== false
   }
 
-  /** Services have come or gone. */
-  forget(): void {
+  /** Drops the name table. Call it when services have been added or removed. */
+  invalidate(): void {
     this.#names = undefined
   }
 
   /**
-   * @param labels in lower case, with what follows the services' names left out; at least one.
-   * @returns undefined: no such name.
+   * @param labels At least one label, in lower case and without the suffix that follows the service name.
+   * @returns Undefined if the name does not exist.
    */
-  find(labels: readonly string[], budget?: ReadBudget): Found | undefined | Promise<Found | undefined> {
+  find(labels: readonly string[], budget?: ReadBudget): NameMatch | undefined | Promise<NameMatch | undefined> {
     const source = this.#source()
-    const readings = this.#readingsOf(labels)
-    const names = readings.flatMap(({ services }) => services)
-    const answer = (lists: readonly Instances[]): Found | undefined => {
-      let exists = this.#isAbove(labels)
-      for (const { services, choose } of readings) {
+    const interpretations = this.#interpret(labels)
+    const names = interpretations.flatMap(({ services }) => services)
+    const toMatch = (lists: readonly InstanceList[]): NameMatch | undefined => {
+      let exists = this.#isAncestor(labels)
+      for (const { services, choose } of interpretations) {
         const instances = services.flatMap((name) => lists[names.indexOf(name)] ?? [])
-        // With nobody there it is not known which tags and ids the service has.
+        // Without instances, the service's tags and ids are unknown, so the name is assumed to exist.
         const chosen = instances.length === 0 ? [] : choose(instances)
         if (chosen?.[0] !== undefined)
-          return { endpoints: chosen.map(this.#endpointOf), chooses: true, services: names }
+          return { endpoints: chosen.map(this.#endpointOf), usesPriorities: true, services: names }
         exists ||= chosen !== undefined
       }
-      return exists ? NOBODY : undefined
+      return exists ? NO_ENDPOINTS : undefined
     }
     const lists = names.map((name) => source.instances(name, budget))
     return lists.some((list) => list instanceof Promise)
-      ? Promise.all(lists).then(answer)
-      : answer(lists as Instances[])
+      ? Promise.all(lists).then(toMatch)
+      : toMatch(lists as InstanceList[])
   }
 
-  #readingsOf(labels: readonly string[]): readonly Reading[] {
-    const readings: Reading[] = []
-    const add = (name: readonly string[], choose: Reading['choose']): void => {
-      const services = this.#all().services.get(name.join('.'))
-      if (services !== undefined) readings.push({ services, choose })
+  #interpret(labels: readonly string[]): readonly Interpretation[] {
+    const interpretations: Interpretation[] = []
+    const add = (name: readonly string[], choose: Interpretation['choose']): void => {
+      const services = this.#table().services.get(name.join('.'))
+      if (services !== undefined) interpretations.push({ services, choose })
     }
     const [first = '', second = '', ...rest] = labels
-    // RFC 2782; Consul takes a tag for the protocol.
+    // The RFC 2782 form. As in Consul, a tag may be used in place of the protocol.
     if (first.startsWith('_') && second.startsWith('_')) {
-      add([first.slice(1), ...rest], (instances) => ofKind(instances, second.slice(1)))
+      add([first.slice(1), ...rest], (instances) => filterByProtocol(instances, second.slice(1)))
     }
     add(labels, (instances) => instances)
     for (let at = 1; at < labels.length; at += 1) {
-      add(labels.slice(at), (instances) => called(instances, labels.slice(0, at).join('.')))
+      add(labels.slice(at), (instances) => filterByIdOrTag(instances, labels.slice(0, at).join('.')))
     }
-    return readings
+    return interpretations
   }
 
-  /** `production` is above `api.production`, and `_tcp.production` above `_api._tcp.production`. */
-  #isAbove(labels: readonly string[]): boolean {
-    const { above } = this.#all()
-    return above.has(labels.join('.')) || (labels[0]?.startsWith('_') === true && above.has(labels.slice(1).join('.')))
+  /** `production` is an ancestor of `api.production`, and `_tcp.production` of `_api._tcp.production`. */
+  #isAncestor(labels: readonly string[]): boolean {
+    const { ancestors } = this.#table()
+    return (
+      ancestors.has(labels.join('.')) ||
+      (labels[0]?.startsWith('_') === true && ancestors.has(labels.slice(1).join('.')))
+    )
   }
 
-  readonly #endpointOf = ({ id, host, port, priority, weight, tags, text }: ServiceInstance): Endpoint => {
-    // Attributes stay out: containers' come from their environment, and anybody may ask.
+  readonly #endpointOf = ({ id, host, port, priority, weight, tags, text }: ServiceInstance): DnsEndpoint => {
+    // Attributes are omitted: those of containers come from their environment, and DNS clients are not authenticated.
     const texts = [text, `id=${id}`, tags.length === 0 ? '' : `tags=${tags.join(',')}`].filter((each) => each !== '')
-    const [asked, share] = [Math.min(priority, U16_MAX), Math.min(weight, U16_MAX)]
-    return { host, port, priority: asked, weight: share, ttl: this.#ttl, texts, target: '' }
+    const [srvPriority, srvWeight] = [Math.min(priority, U16_MAX), Math.min(weight, U16_MAX)]
+    return { host, port, priority: srvPriority, weight: srvWeight, ttl: this.#ttl, texts, target: '' }
   }
 
-  #all(): Names {
+  #table(): NameTable {
     if (this.#names !== undefined) return this.#names
     const services = new Map<string, string[]>()
-    const above = new Set([''])
-    let isWhole = true
+    const ancestors = new Set([''])
+    let isComplete = true
     for (const service of this.#source().names()) {
       if (service.length > NAME_CHARS_MAX) continue
-      isWhole = services.size + above.size < NAMES_MAX
-      if (!isWhole) break
+      isComplete = services.size + ancestors.size < NAMES_MAX
+      if (!isComplete) break
       const name = service.toLowerCase().split('/').reverse().join('.')
-      services.set(name, [...(services.get(name) ?? []), service].sort().slice(0, SPELLINGS_MAX))
-      for (let dot = name.indexOf('.'); dot >= 0; dot = name.indexOf('.', dot + 1)) above.add(name.slice(dot + 1))
+      services.set(name, [...(services.get(name) ?? []), service].sort().slice(0, CASE_VARIANTS_MAX))
+      for (let dot = name.indexOf('.'); dot >= 0; dot = name.indexOf('.', dot + 1)) ancestors.add(name.slice(dot + 1))
     }
-    if (!isWhole) this.#onTooMany()
-    this.#names = { services, above, isWhole }
+    if (!isComplete) this.#onTooMany()
+    this.#names = { services, ancestors, isComplete }
     return this.#names
   }
 }
 
-function ofKind(instances: Instances, kind: string): Instances | undefined {
-  const chosen = instances.filter((one) => one.proto === kind || hasTag(one, kind))
+function filterByProtocol(instances: InstanceList, protocol: string): InstanceList | undefined {
+  const chosen = instances.filter((one) => one.proto === protocol || hasTag(one, protocol))
   return chosen.length > 0 ? chosen : undefined
 }
 
-/** By id, or else by tag. */
-function called(instances: Instances, which: string): Instances | undefined {
-  const byId = instances.filter(({ id }) => id.toLowerCase() === which || toDnsLabel(id) === which)
-  const chosen = byId.length > 0 ? byId : instances.filter((one) => hasTag(one, which))
-  const isBelow = (word: string): boolean => word.toLowerCase().endsWith(`.${which}`)
+/** Selects instances by id, or by tag if no id matches. */
+function filterByIdOrTag(instances: InstanceList, idOrTag: string): InstanceList | undefined {
+  const byId = instances.filter(({ id }) => id.toLowerCase() === idOrTag || toDnsLabel(id) === idOrTag)
+  const chosen = byId.length > 0 ? byId : instances.filter((one) => hasTag(one, idOrTag))
+  const isBelow = (word: string): boolean => word.toLowerCase().endsWith(`.${idOrTag}`)
   return chosen.length > 0 || instances.some(({ id, tags }) => isBelow(id) || tags.some(isBelow)) ? chosen : undefined
 }
 
-function hasTag({ tags }: ServiceInstance, which: string): boolean {
-  return tags.some((tag) => tag.toLowerCase() === which)
+function hasTag({ tags }: ServiceInstance, idOrTag: string): boolean {
+  return tags.some((tag) => tag.toLowerCase() === idOrTag)
 }

@@ -1,25 +1,25 @@
 /**
- * Names of records under `/skydns`, found as SkyDNS 2 finds them: `/skydns/local/skydns/east/web` is `web.east.skydns.local`, and a name
- * stands for all that is below it.
+ * Looks up records under `/skydns` the way SkyDNS 2 does: `/skydns/local/skydns/east/web` is `web.east.skydns.local`, and a name matches
+ * all records below it.
  *
- * Owns: wildcards, fields in any case, groups, weights as shares of 100, names for addresses, `targetstrip`. Pure.
+ * Supports wildcards, case-insensitive field names, groups, weights as percentages, SRV target names and `targetstrip`.
  */
 import { isIP } from 'node:net'
 import type { ReadBudget } from '../../catalog/read-budget.ts'
-import type { Endpoint, Found } from './endpoint.ts'
+import type { DnsEndpoint, NameMatch } from './endpoint.ts'
 
 export const SKYDNS = '/skydns'
 
-/** Records that one name may stand for; those beyond are left out. */
+/** The most records for one name. Further records are omitted. */
 const RECORDS_MAX = 10_000
-/** Length of a record's text; what is longer is none. */
+/** The longest value that is parsed as a record. */
 const CHARS_MAX = 64 * 1024
 const PRIORITY_DEFAULT = 10
 const WEIGHT_DEFAULT = 100
 /** Source: RFC 2181, 8. */
 const TTL_MAX = 2 ** 31 - 1
 
-/** A directory. A name is in one of its two parts. */
+/** A directory. Each child is in either `folders` or `values`. */
 export interface SkyFolder {
   readonly folders: ByName<SkyFolder>
   readonly values: ByName<string>
@@ -27,28 +27,28 @@ export interface SkyFolder {
 
 export interface ByName<T> {
   get(name: string): T | undefined
-  /** May have further ones, for which `get` finds nothing. */
+  /** May include names for which `get` returns undefined. */
   keys(): Iterable<string>
 }
 
-/** A record as it stands. */
-interface SkyRecord extends Endpoint {
-  /** Names of its path, the largest part of the name first. */
+/** A parsed SkyDNS record. */
+interface SkyRecord extends DnsEndpoint {
+  /** The segments of the record's path, starting with the top-level domain. */
   readonly path: readonly string[]
   readonly group: string
 }
 
 /**
- * @param labels of the whole name, in lower case.
- * @param ttl of records that do not say theirs. Seconds.
- * @returns undefined: nothing stands there.
+ * @param labels The labels of the full name, in lower case.
+ * @param ttl The default TTL of records, in seconds.
+ * @returns Undefined if the name does not exist.
  */
 export function findSkydns(
   top: SkyFolder,
   labels: readonly string[],
   ttl: number,
   budget?: ReadBudget,
-): Found | undefined {
+): NameMatch | undefined {
   const parts = labels.toReversed()
   const star = parts.findIndex(isWildcard)
   let folder = top
@@ -58,28 +58,28 @@ export function findSkydns(
       // A record in the place of a directory is the answer, whatever wildcards follow.
       const value = at === parts.length - 1 || at === star - 1 ? folder.values.get(part) : undefined
       const record = value === undefined ? undefined : recordOf(parts.slice(0, at + 1), value, ttl)
-      return value === undefined ? undefined : found(record === undefined ? [] : [record])
+      return value === undefined ? undefined : toMatch(record === undefined ? [] : [record])
     }
     folder = below
   }
   const records: SkyRecord[] = []
-  const known = new Set<string>()
+  const seen = new Set<string>()
   for (const [path, value] of valuesBelow(folder, parts.slice(0, star < 0 ? parts.length : star), parts, budget)) {
     const record = recordOf(path, value, ttl)
     if (record === undefined) continue
     const { host, port, priority, weight, texts } = record
     const text = JSON.stringify([host, port, priority, weight, texts])
-    if (known.has(text)) continue
-    known.add(text)
+    if (seen.has(text)) continue
+    seen.add(text)
     records.push(record)
     if (records.length === RECORDS_MAX) break
   }
-  return records.length === 0 && star >= 0 ? undefined : found(records)
+  return records.length === 0 && star >= 0 ? undefined : toMatch(records)
 }
 
 /**
- * In the order of their names, so that every server cuts a long answer at the same place.
- * @param parts Paths have to begin with these, of which some stand for any.
+ * Yields the values sorted by name, so that every server truncates a long answer at the same place.
+ * @param parts The segments with which a path must begin. They may include wildcards.
  */
 function* valuesBelow(
   folder: SkyFolder,
@@ -105,7 +105,7 @@ function isWildcard(part: string): boolean {
   return part === '*' || part === 'any'
 }
 
-function found(records: readonly SkyRecord[]): Found {
+function toMatch(records: readonly SkyRecord[]): NameMatch {
   const group = groupOf(records)
   const sums = new Map<number, number>()
   for (const { priority, weight } of group) sums.set(priority, (sums.get(priority) ?? 0) + weight)
@@ -113,10 +113,13 @@ function found(records: readonly SkyRecord[]): Found {
     const share = Math.floor((100 * record.weight) / (sums.get(record.priority) ?? 1))
     return { ...record, weight: share }
   })
-  return { endpoints, chooses: false }
+  return { endpoints, usesPriorities: false }
 }
 
-/** The group of the shortest path takes all that have it or none; where shortest paths disagree there is no group. */
+/**
+ * Takes the group of the record with the shortest path, and keeps the records that have this group or no group. If the shortest paths have
+ * different groups, all records are kept.
+ */
 function groupOf(records: readonly SkyRecord[]): readonly SkyRecord[] {
   const [first] = records
   if (first === undefined) return records
@@ -133,46 +136,51 @@ function groupOf(records: readonly SkyRecord[]): readonly SkyRecord[] {
   return records.filter((one) => one.group === '' || one.group === group)
 }
 
-/** Undefined: it is no record. */
+/** Returns undefined if the value is not a valid record. */
 function recordOf(path: readonly string[], value: string, ttl: number): SkyRecord | undefined {
   if (value.length > CHARS_MAX) return undefined
   const fields = fieldsOf(value)
   if (fields === undefined) return undefined
   const { text, group } = fields
   const host = typeof fields['host'] === 'string' ? fields['host'].replace(/\.$/, '') : ''
-  // No question leads to a key with a dot or a capital in its name. An address below one gets a name that is made of the address.
+  // A key with a dot or a capital letter in its path cannot be queried. So its SRV target is a name that encodes the IP address.
   const ownName = path.some((part) => /[.A-Z]/.test(part)) ? [] : path.toReversed()
   return {
     path,
     host,
-    port: wholeOf(fields['port'], 0),
-    priority: wholeOf(fields['priority'], PRIORITY_DEFAULT),
-    weight: wholeOf(fields['weight'], WEIGHT_DEFAULT),
-    ttl: wholeOf(fields['ttl'], ttl, TTL_MAX),
+    port: positiveIntegerOr(fields['port'], 0),
+    priority: positiveIntegerOr(fields['priority'], PRIORITY_DEFAULT),
+    weight: positiveIntegerOr(fields['weight'], WEIGHT_DEFAULT),
+    ttl: positiveIntegerOr(fields['ttl'], ttl, TTL_MAX),
     texts: typeof text === 'string' && text !== '' ? [text] : [],
     group: typeof group === 'string' ? group : '',
-    target: stripped(isIP(host) === 0 ? host.split('.') : ownName, wholeOf(fields['targetstrip'], 0)).join('.'),
+    target: stripLabels(isIP(host) === 0 ? host.split('.') : ownName, positiveIntegerOr(fields['targetstrip'], 0)).join(
+      '.',
+    ),
   }
 }
 
-/** By their names in lower case: Go reads `Host` as `host`, and SkyDNS's own examples have both. Undefined: it is no object. */
+/**
+ * Parses a JSON object and lower-cases its field names: Go reads `Host` as `host`, and SkyDNS's own examples use both. Returns undefined if
+ * the value is not an object.
+ */
 function fieldsOf(value: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const parsed: unknown = JSON.parse(value)
     if (typeof parsed !== 'object' || parsed === null) return undefined
-    const said = Object.entries(parsed).filter(([, field]) => field !== null)
-    return Object.fromEntries(said.map(([name, field]) => [name.toLowerCase(), field]))
+    const present = Object.entries(parsed).filter(([, field]) => field !== null)
+    return Object.fromEntries(present.map(([name, field]) => [name.toLowerCase(), field]))
   } catch {
     return undefined
   }
 }
 
-/** The smallest parts of a name are taken off, but never all. */
-function stripped(labels: readonly string[], count: number): readonly string[] {
+/** Removes the first `count` labels, unless that would remove all of them. */
+function stripLabels(labels: readonly string[], count: number): readonly string[] {
   return count < labels.length ? labels.slice(count) : labels
 }
 
-/** 0 counts as not said, as in Go. */
-function wholeOf(field: unknown, otherwise: number, max = 65_535): number {
+/** 0 counts as unset, as in Go. */
+function positiveIntegerOr(field: unknown, otherwise: number, max = 65_535): number {
   return Number.isInteger(field) && (field as number) > 0 && (field as number) <= max ? (field as number) : otherwise
 }

@@ -1,8 +1,7 @@
 /**
- * One address, listened at over UDP and TCP.
+ * Listens on one address over both UDP and TCP, and manages the TCP connections and their limits.
  *
- * Owns: both on one port, the connections over TCP and their bounds, the end. Leaves to others: UDP (`datagrams.ts`), what is answered
- * (`responder.ts`).
+ * `datagrams.ts` handles UDP, and `responder.ts` builds the replies.
  */
 
 import { once } from 'node:events'
@@ -10,39 +9,39 @@ import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from
 import process from 'node:process'
 import { formatAddress } from '../../catalog/names.ts'
 import { messageOf } from '../../platform/coded-error.ts'
-import { Datagrams } from './datagrams.ts'
+import { UdpListener } from './datagrams.ts'
 import { DnsError } from './errors.ts'
 import type { Responder } from './responder.ts'
 import type { DnsAddress } from './settings.ts'
-import { Frames, framed } from './tcp-frames.ts'
+import { encodeFrame, FrameDecoder } from './tcp-frames.ts'
 
-/** Connections over TCP; more are closed at once. */
+/** The most TCP connections. Further connections are closed immediately. */
 export const CONNECTIONS_MAX = 128
-/** A connection on which nothing happens is closed. Milliseconds. */
+/** How long a connection may be idle before it is closed. */
 const IDLE_MS = 10_000
-/** A question is one name; the rest of a packet is options. */
+/** A query holds only one name and some options. */
 const QUESTION_BYTES_MAX = 4_096
-/** Questions of one connection that wait for an answer, and bytes that it has not taken; then it is not read. */
+/** Reading from a connection pauses at this many pending queries, or at `UNREAD_BYTES_MAX` of unsent replies. */
 const WAITING_MAX = 64
 const UNREAD_BYTES_MAX = 256 * 1024
-/** Both sockets need the same port, which may be free for one of them only. */
+/** Attempts to find a port that is free for both TCP and UDP. */
 const TRIES_MAX = 20
 
 export class DnsSockets {
-  /** With the true port. */
+  /** The bound address, with the port that was actually assigned. */
   readonly address: DnsAddress
-  readonly #udp: Datagrams
+  readonly #udp: UdpListener
   readonly #tcp: Server
   readonly #responder: Responder
   readonly #connections = new Set<Socket>()
 
-  private constructor(udp: Datagrams, tcp: Server, responder: Responder) {
+  private constructor(udp: UdpListener, tcp: Server, responder: Responder) {
     const { address: host, port } = tcp.address() as AddressInfo
     this.address = { host, port }
     this.#udp = udp
     this.#tcp = tcp
     this.#responder = responder
-    tcp.on('connection', (socket) => this.#connected(socket))
+    tcp.on('connection', (socket) => this.#onConnection(socket))
     tcp.on('error', () => {})
   }
 
@@ -53,12 +52,12 @@ export class DnsSockets {
       try {
         tcp.listen({ host, port, ipv6Only: isIPv6(host) })
         await once(tcp, 'listening')
-        const udp = await Datagrams.open({ host, port: (tcp.address() as AddressInfo).port }, responder)
+        const udp = await UdpListener.open({ host, port: (tcp.address() as AddressInfo).port }, responder)
         return new DnsSockets(udp, tcp, responder)
       } catch (error) {
         tcp.close()
         if (port === 0 && tries < TRIES_MAX && codeOf(error) === 'EADDRINUSE') continue
-        throw new DnsError('MUSTER_DNS_LISTEN', whyNot({ host, port }, error), error)
+        throw new DnsError('MUSTER_DNS_LISTEN', listenErrorMessage({ host, port }, error), error)
       }
     }
   }
@@ -68,7 +67,7 @@ export class DnsSockets {
     await Promise.all([this.#udp.close(), new Promise<void>((done) => this.#tcp.close(() => done()))])
   }
 
-  #connected(socket: Socket): void {
+  #onConnection(socket: Socket): void {
     socket.on('error', () => {})
     if (this.#connections.size >= CONNECTIONS_MAX) {
       socket.destroy()
@@ -77,7 +76,7 @@ export class DnsSockets {
     this.#connections.add(socket)
     socket.setTimeout(IDLE_MS, () => socket.destroy())
     const from = socket.remoteAddress ?? ''
-    const frames = new Frames(QUESTION_BYTES_MAX)
+    const frames = new FrameDecoder(QUESTION_BYTES_MAX)
     const questions: Buffer[] = []
     let waiting = 0
     socket.on('close', () => {
@@ -86,10 +85,10 @@ export class DnsSockets {
     })
     const send = (reply: Buffer | undefined): void => {
       waiting -= 1
-      if (reply !== undefined && socket.writable) socket.write(framed(reply), goOn)
+      if (reply !== undefined && socket.writable) socket.write(encodeFrame(reply), processQueue)
     }
-    /** What has arrived at once may be thousands of questions, each with a large answer. */
-    const goOn = (): void => {
+    /** Applies backpressure: one chunk may hold thousands of queries, each with a large reply. */
+    const processQueue = (): void => {
       while (waiting < WAITING_MAX && socket.writableLength < UNREAD_BYTES_MAX) {
         const question = questions.shift()
         if (question === undefined) {
@@ -97,8 +96,8 @@ export class DnsSockets {
           return
         }
         waiting += 1
-        const reply = this.#responder.answer(question, from, true, socket.localAddress)
-        if (reply instanceof Promise) void reply.then(send).then(goOn)
+        const reply = this.#responder.respond(question, from, true, socket.localAddress)
+        if (reply instanceof Promise) void reply.then(send).then(processQueue)
         else send(reply)
       }
       socket.pause()
@@ -106,9 +105,9 @@ export class DnsSockets {
     socket.on('data', (chunk: Buffer) => {
       try {
         questions.push(...frames.take(chunk))
-        goOn()
+        processQueue()
       } catch {
-        // No question is so long.
+        // The frame is too long to be a query.
         socket.destroy()
       }
     })
@@ -119,7 +118,7 @@ function codeOf(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : undefined
 }
 
-function whyNot(address: DnsAddress, error: unknown): string {
+function listenErrorMessage(address: DnsAddress, error: unknown): string {
   const code = codeOf(error)
   const at = `cannot serve DNS at ${formatAddress(address)}`
   if (code === 'EACCES')

@@ -1,8 +1,8 @@
 /**
- * A directory of the store that is followed, for as long as the server of names runs.
+ * Keeps a local copy of a store directory for the lifetime of the DNS server.
  *
- * Owns: going on whatever happens: what is known stands while no server can be asked or the login is refused. Without the right to read it,
- * it is forgotten and asked for again, since rights come back. Leaves to others: fail-over and lost events (the client), what the keys mean.
+ * The last known data is kept while no server is reachable or the credentials are rejected. If read permission is denied, the data is
+ * dropped and the read is retried, since the permission may be granted again. The client handles failover and lost events.
  */
 
 import { ACCESS_UNCONFIRMED } from '../../api.ts'
@@ -20,15 +20,15 @@ import type { StateCache } from '../state-cache.ts'
 import { CACHE_FALLBACK_MS } from '../state-cache.ts'
 import { isDenied } from './errors.ts'
 
-/** How long a refusal stands before the store is asked again. Milliseconds. */
-const REFUSED_MS = 10_000
+/** How long to wait before retrying after a refusal. */
+const RETRY_INTERVAL_MS = 10_000
 const DENIED = 'names below this directory are not answered: log in as a user who may read it, or let guests read it'
 const FAILED = 'this directory cannot be read: its names stay as they were'
 
-export interface Changes {
-  /** The directories in which something happened, by their paths below the top. */
+export interface SubtreeChanges {
+  /** The directories that changed, as paths relative to the root of the subtree. */
   readonly folders: readonly string[]
-  /** Whether directories came or went. */
+  /** Whether directories were added or removed. */
   readonly isStructural: boolean
 }
 
@@ -37,15 +37,18 @@ export interface SubtreeOptions {
   readonly log: AgentLog
   readonly signal: AbortSignal
   readonly cache?: StateCache | undefined
-  /** Many logins may not read it. Other names then do not wait until a cluster without a leader can confirm that. */
+  /**
+   * Set for a directory that many users may not read. Queries for other names then do not wait until a leaderless cluster can confirm the
+   * denial.
+   */
   readonly isOptional?: boolean
-  /** Undefined: anything may have changed. */
-  readonly onChange: (changes: Changes | undefined) => void
+  /** Called with undefined if anything may have changed. */
+  readonly onChange: (changes: SubtreeChanges | undefined) => void
 }
 
 /** A directory that we may not read counts as empty. */
-export class Subtree extends FollowedDirectory {
-  /** The highest store index so far: the serial of a zone must not go back. */
+export class FollowedSubtree extends FollowedDirectory {
+  /** The highest store index so far. A zone's serial number must never decrease. */
   highestIndex = 0
   readonly done: Promise<void>
 
@@ -67,10 +70,10 @@ export class Subtree extends FollowedDirectory {
 
   async #run({ client, signal, log, cache, onChange, isOptional }: SubtreeOptions): Promise<void> {
     const directory = this.path
-    let toldReason: string | undefined
+    let loggedReason: string | undefined
     const listener: FollowListener = {
       onView: ({ fresh, events, index }, isStructural) => {
-        toldReason = undefined
+        loggedReason = undefined
         cache?.set(directory, { top: this.top, index })
         this.highestIndex = Math.max(this.highestIndex, index)
         const from = directory === '/' ? 1 : directory.length + 1
@@ -92,12 +95,12 @@ export class Subtree extends FollowedDirectory {
         await this.follow(client, { signal, onContact }, listener)
       } catch (error) {
         if (signal.aborted) return
-        // Where the server does not say why it denies, only what was never read counts as empty.
+        // If the server gives no reason for the denial, the directory counts as empty only if it has never been read.
         const isNew = !this.isKnown && cache?.get(directory) === undefined
         const isEmpty = isForbidden(error) || (isNew && isDenied(error) && (error as ApiError).login !== 'refused')
         const reason = messageOf(error)
-        if (reason !== toldReason) log.warn({ directory, reason }, isEmpty ? DENIED : FAILED)
-        toldReason = reason
+        if (reason !== loggedReason) log.warn({ directory, reason }, isEmpty ? DENIED : FAILED)
+        loggedReason = reason
         this.isKnown ||= isEmpty || (isNew && !isDenied(error))
         if (isEmpty) {
           cache?.set(directory, { top: emptyFolder(), index: this.highestIndex })
@@ -105,7 +108,7 @@ export class Subtree extends FollowedDirectory {
           onChange(undefined)
         }
       }
-      await pause(REFUSED_MS, signal)
+      await pause(RETRY_INTERVAL_MS, signal)
     }
   }
 }

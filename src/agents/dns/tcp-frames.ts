@@ -1,12 +1,10 @@
 /**
- * Packets on a TCP connection: each has its length before it. Source: RFC 1035, 4.2.2.
- *
- * Owns: taking them out of what arrives, with a bound. Pure.
+ * The framing of DNS over TCP: each packet is prefixed with its length. Source: RFC 1035, 4.2.2.
  */
 
 const LENGTH_BYTES = 2
 
-export class Frames {
+export class FrameDecoder {
   readonly #bytesMax: number
   #rest: Buffer = Buffer.alloc(0)
 
@@ -14,7 +12,10 @@ export class Frames {
     this.#bytesMax = bytesMax
   }
 
-  /** The packets that are complete by now. @throws RangeError when one is larger than the bound. */
+  /**
+   * Adds a chunk and returns the packets that are now complete.
+   * @throws RangeError if a packet exceeds the size limit.
+   */
   take(chunk: Buffer): readonly Buffer[] {
     let rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk])
     const packets: Buffer[] = []
@@ -31,8 +32,8 @@ export class Frames {
   }
 }
 
-/** A packet with its length before it. */
-export function framed(packet: Buffer): Buffer {
+/** Prefixes a packet with its length. */
+export function encodeFrame(packet: Buffer): Buffer {
   const length = Buffer.allocUnsafe(LENGTH_BYTES)
   length.writeUInt16BE(packet.length)
   return Buffer.concat([length, packet])

@@ -1,37 +1,36 @@
 /**
- * What each name under our domains stands for, as records.
+ * Resolves the names in our domains to DNS records, and caches the answers until the store changes.
  *
- * Owns: the form of names (`web.service.muster`, `web.service.dc1.consul`, `0a000005.addr.muster`, `web.skydns.local`), which records a
- * type of question gets, answers that are kept until something changes. Leaves to others: services (`services.ts`), records
- * of SkyDNS (`skydns.ts`), addresses (`addresses.ts`), bytes of replies (`reply.ts`).
+ * Names have the forms `web.service.muster`, `web.service.dc1.consul`, `0a000005.addr.muster` and `web.skydns.local`. The lookups
+ * themselves are in `services.ts` and `skydns.ts`.
  */
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { hasZone, isHost } from '../../catalog/names.ts'
 import { ReadBudget } from '../../catalog/read-budget.ts'
-import { Addresses, type AddressSources, aliasOf, aliasSet } from './addresses.ts'
-import type { Turns } from './dns-store.ts'
-import { type Endpoint, type Found, NOBODY, UNKNOWN } from './endpoint.ts'
+import { AddressResolver, type AddressSources, aliasOf, aliasSet } from './addresses.ts'
+import type { ReadScheduler } from './dns-store.ts'
+import { type DnsEndpoint, type NameMatch, NO_ENDPOINTS, UNKNOWN } from './endpoint.ts'
 import type { HiddenSkydns } from './hidden-skydns.ts'
 import { RCODE } from './question.ts'
 import { addressOfLabel, type DnsRecord, isDnsName, labelOfAddress, recordBytes, TYPE, txtStrings } from './record.ts'
 import { RecordSet } from './record-set.ts'
-import type { Answer } from './reply.ts'
+import type { DnsAnswer } from './reply.ts'
 import type { ServiceNames } from './services.ts'
 import { isAnyAddress } from './settings.ts'
 import { findSkydns, type SkyFolder } from './skydns.ts'
 
-/** While a name is asked for, what no watch shows of it is looked at so often. Milliseconds. */
-const LOOK_MS = 5_000
-/** Answers that are kept, and their memory; all are dropped when there is more. */
+/** How often hidden data that no watch covers is refreshed while its name is being queried. */
+const REFRESH_INTERVAL_MS = 5_000
+/** The limits of the answer cache. The whole cache is cleared when either is exceeded. */
 const ANSWERS_MAX = 10_000
-const KEPT_BYTES_MAX = 16 * 1024 * 1024
-/** Roughly the memory beside the bytes of an answer, of a set of records, and of what is told beside a record. */
+const CACHE_BYTES_MAX = 16 * 1024 * 1024
+/** The approximate memory overhead of an answer, a record set, a record and an additional record. */
 const OVERHEAD_BYTES = { answer: 600, set: 400, record: 16, extra: 200 } as const
-/** What a record can hold. */
+/** The size limit of a record's data (RDLENGTH). */
 const DATA_BYTES_MAX = 65_535
 /** The name of this server below each domain, as in SkyDNS. */
-const SERVER = 'ns.dns'
+const SERVER_NAME = 'ns.dns'
 
 export interface ZoneSettings {
   /** In lower case, without a dot at the end. */
@@ -43,27 +42,27 @@ export interface ZoneSettings {
 
 export interface ZoneSources {
   readonly services: ServiceNames
-  /** What stands below `/skydns`. */
+  /** Returns the contents of `/skydns`. */
   readonly skydns: () => SkyFolder
-  readonly turns: Turns | undefined
+  readonly scheduler: ReadScheduler | undefined
   readonly hiddenSkydns: HiddenSkydns
-  /** Store index; undefined: it is not known yet what stands there. */
+  /** Returns the store index, or undefined until the data has been loaded. */
   readonly index: () => number | undefined
   readonly lookUp: AddressSources['lookUp']
 }
 
-interface Kept {
-  readonly answer: Answer
-  readonly services: Found['services']
-  readonly refresh: Found['refresh']
-  lookAtMs: number
+interface CachedAnswer {
+  readonly answer: DnsAnswer
+  readonly services: NameMatch['services']
+  readonly refresh: NameMatch['refresh']
+  refreshAtMs: number
 }
 
-/** What a question is about. */
-export interface Asked {
+/** A query for a name in one of our domains. */
+export interface ZoneQuery {
   /** In lower case. */
   readonly name: string
-  /** Its own, of ours. */
+  /** The configured domain that contains the name. */
   readonly domain: string
   readonly type: number
 }
@@ -71,25 +70,25 @@ export interface Asked {
 export class Zone {
   readonly #settings: ZoneSettings
   readonly #sources: ZoneSources
-  readonly #addresses: Addresses
-  readonly #answers = new Map<string, Kept>()
-  /** Of each domain. */
+  readonly #addresses: AddressResolver
+  readonly #answers = new Map<string, CachedAnswer>()
+  /** The cached SOA record of each domain. */
   readonly #soas = new Map<string, { readonly index: number; readonly bytes: Buffer }>()
-  #keptBytes = 0
-  /** Changes so far. */
+  #cachedBytes = 0
+  /** Counts invalidations, so that an answer computed before a change is not cached. */
   #changes = 0
 
   constructor(settings: ZoneSettings, sources: ZoneSources) {
     this.#settings = settings
     this.#sources = sources
-    this.#addresses = new Addresses({
-      isOurs: (name) => this.domainOf(name) !== undefined,
+    this.#addresses = new AddressResolver({
+      isAuthoritative: (name) => this.domainOf(name) !== undefined,
       find: (name) => this.#find(name, this.domainOf(name) ?? ''),
       lookUp: sources.lookUp,
     })
   }
 
-  /** The domain of ours to which a name belongs; undefined: it is somebody else's. */
+  /** Returns the configured domain that contains the name, or undefined if there is none. */
   domainOf(name: string): string | undefined {
     return this.#settings.domains.find((domain) => {
       if (!name.endsWith(domain)) return false
@@ -97,146 +96,161 @@ export class Zone {
     })
   }
 
-  /** Something in the store has changed. @param changed It was only instances of these services. In a large fleet some always change. */
-  forget(changed?: ReadonlySet<string>): void {
+  /**
+   * Drops cached answers after a change in the store.
+   * @param changed If given, only instances of these services changed, and the answers for other services stay cached. In a large fleet
+   * some service is always changing.
+   */
+  invalidate(changed?: ReadonlySet<string>): void {
     for (const [key, { answer, services }] of this.#answers) {
       if (changed !== undefined && services?.some((name) => changed.has(name)) === false) continue
       this.#answers.delete(key)
-      this.#keptBytes -= bytesOf(answer)
+      this.#cachedBytes -= bytesOf(answer)
     }
     this.#changes += 1
   }
 
-  /** @param ownAddress at which the question came in. */
-  ask(asked: Asked, ownAddress: string): Answer | Promise<Answer> {
-    const { name, domain, type } = asked
+  /** @param ownAddress The local address that received the query. */
+  resolve(query: ZoneQuery, ownAddress: string): DnsAnswer | Promise<DnsAnswer> {
+    const { name, domain, type } = query
     const key = `${type} ${name}`
-    const kept = this.#answers.get(key)
-    if (kept !== undefined) {
-      if (kept.refresh !== undefined && performance.now() > kept.lookAtMs) {
-        kept.lookAtMs = performance.now() + LOOK_MS
-        kept.refresh()
+    const cached = this.#answers.get(key)
+    if (cached !== undefined) {
+      if (cached.refresh !== undefined && performance.now() > cached.refreshAtMs) {
+        cached.refreshAtMs = performance.now() + REFRESH_INTERVAL_MS
+        cached.refresh()
       }
-      return kept.answer
+      return cached.answer
     }
-    if (this.#sources.index() === undefined) return { rcode: RCODE.failed, sets: [] }
-    // It depends on the address that was asked, so it is not kept.
-    if (name === `${SERVER}.${domain}`) return this.#answerOf(asked, this.#server(name, ownAddress))
+    if (this.#sources.index() === undefined) return { rcode: RCODE.SERVFAIL, sets: [] }
+    // This answer depends on the queried address, so it is not cached.
+    if (name === `${SERVER_NAME}.${domain}`) return this.#answerOf(query, this.#findServer(name, ownAddress))
     const changes = this.#changes
-    const answer = (found: Found | undefined): Answer | Promise<Answer> => {
-      const made = this.#answerOf(asked, found)
-      // Addresses of hosts elsewhere change without a word.
-      if (made instanceof Promise) return made
-      if (changes === this.#changes) this.#keep(key, made, found)
-      return made
+    const answer = (found: NameMatch | undefined): DnsAnswer | Promise<DnsAnswer> => {
+      const built = this.#answerOf(query, found)
+      // The addresses of external hosts change without notice, so such answers are not cached.
+      if (built instanceof Promise) return built
+      if (changes === this.#changes) this.#cacheAnswer(key, built, found)
+      return built
     }
     const found = this.#find(name, domain)
     return found instanceof Promise ? found.then(answer) : answer(found)
   }
 
-  #keep(key: string, answer: Answer, found: Found | undefined): void {
-    // Names that do not exist are without number.
-    if (answer.rcode !== RCODE.done) return
+  #cacheAnswer(key: string, answer: DnsAnswer, found: NameMatch | undefined): void {
+    // The number of nonexistent names is unbounded.
+    if (answer.rcode !== RCODE.NOERROR) return
     const bytes = bytesOf(answer)
-    if (this.#keptBytes + bytes > KEPT_BYTES_MAX || this.#answers.size >= ANSWERS_MAX) this.forget()
-    const twin = this.#answers.get(key)
-    this.#keptBytes += bytes - (twin === undefined ? 0 : bytesOf(twin.answer))
-    // An answer without records shows the store's index.
+    if (this.#cachedBytes + bytes > CACHE_BYTES_MAX || this.#answers.size >= ANSWERS_MAX) this.invalidate()
+    const previous = this.#answers.get(key)
+    this.#cachedBytes += bytes - (previous === undefined ? 0 : bytesOf(previous.answer))
+    // A negative answer contains the store index as its SOA serial, so any change invalidates it.
     const services = answer.sets.length === 0 ? undefined : found?.services
-    this.#answers.set(key, { answer, services, refresh: found?.refresh, lookAtMs: performance.now() + LOOK_MS })
+    this.#answers.set(key, {
+      answer,
+      services,
+      refresh: found?.refresh,
+      refreshAtMs: performance.now() + REFRESH_INTERVAL_MS,
+    })
   }
 
-  #find(name: string, domain: string): Found | undefined | Promise<Found | undefined> {
-    const { turns, services } = this.#sources
-    const work = (budget?: ReadBudget): Found | undefined | Promise<Found | undefined> => {
-      // Resolvers would remember that there is nothing, although it may be among what was left out.
-      const checked = (found: Found | undefined): Found | undefined => {
-        const isUnsure = budget?.isSpent === true || (found === undefined && !services.isWhole)
+  #find(name: string, domain: string): NameMatch | undefined | Promise<NameMatch | undefined> {
+    const { scheduler, services } = this.#sources
+    const work = (budget?: ReadBudget): NameMatch | undefined | Promise<NameMatch | undefined> => {
+      // If the lookup was incomplete, return SERVFAIL: resolvers would cache a negative answer for a name that may exist.
+      const checked = (found: NameMatch | undefined): NameMatch | undefined => {
+        const isUnsure = budget?.isSpent === true || (found === undefined && !services.isComplete)
         return isUnsure && !found?.endpoints.length ? UNKNOWN : found
       }
       const found = this.#findWithin(name, domain, budget)
       return found instanceof Promise ? found.then(checked) : checked(found)
     }
-    return turns === undefined ? work() : turns.take(work, UNKNOWN)
+    return scheduler === undefined ? work() : scheduler.take(work, UNKNOWN)
   }
 
-  #findWithin(name: string, domain: string, budget?: ReadBudget): Found | undefined | Promise<Found | undefined> {
+  #findWithin(
+    name: string,
+    domain: string,
+    budget?: ReadBudget,
+  ): NameMatch | undefined | Promise<NameMatch | undefined> {
     const labels = name.split('.')
     const { skydns, hiddenSkydns } = this.#sources
     const sky = findSkydns(skydns(), labels, this.#settings.ttl, budget)
     if (sky !== undefined && sky.endpoints.length > 0) return sky
     const found = this.#findService(name === domain ? [] : name.slice(0, -domain.length - 1).split('.'), budget)
-    const orElse = (service: Found | undefined): Found | undefined | Promise<Found | undefined> => {
-      // `_tcp` is above services, and may have hidden records of SkyDNS all the same.
-      if (service === NOBODY && name.startsWith('_'))
-        return Promise.resolve(hiddenSkydns.find(labels, budget)).then(orNobody)
-      return service ?? sky ?? (this.#isAboveOwn(name, domain) ? NOBODY : hiddenSkydns.find(labels, budget))
+    const orElse = (service: NameMatch | undefined): NameMatch | undefined | Promise<NameMatch | undefined> => {
+      // `_tcp` is an ancestor of service names, but may also have hidden SkyDNS records.
+      if (service === NO_ENDPOINTS && name.startsWith('_'))
+        return Promise.resolve(hiddenSkydns.find(labels, budget)).then(orNoEndpoints)
+      return (
+        service ?? sky ?? (this.#isAncestorOfOwnName(name, domain) ? NO_ENDPOINTS : hiddenSkydns.find(labels, budget))
+      )
     }
     return found instanceof Promise ? found.then(orElse) : orElse(found)
   }
 
-  /** This server, unless records of SkyDNS name the servers. */
-  #server(name: string, ownAddress: string): Found {
+  /** Returns this server's address, unless SkyDNS records list the name servers. */
+  #findServer(name: string, ownAddress: string): NameMatch {
     const sky = findSkydns(this.#sources.skydns(), name.split('.'), this.#settings.ttl, new ReadBudget())
     if (sky?.endpoints.some(({ host }) => isIP(host) !== 0) === true) return sky
-    return this.#only(isAnyAddress(ownAddress) ? machineAddress(ownAddress) : ownAddress)
+    return this.#singleHostMatch(isAnyAddress(ownAddress) ? machineAddress(ownAddress) : ownAddress)
   }
 
-  #only(host: string): Found {
+  #singleHostMatch(host: string): NameMatch {
     const { ttl } = this.#settings
-    return { endpoints: [{ host, port: 0, priority: 0, weight: 1, ttl, texts: [], target: '' }], chooses: false }
+    return { endpoints: [{ host, port: 0, priority: 0, weight: 1, ttl, texts: [], target: '' }], usesPriorities: false }
   }
 
-  /** Whether this server's name, a datacenter or another domain of ours is below a name. */
-  #isAboveOwn(name: string, domain: string): boolean {
+  /** Whether the name is an ancestor of this server's name, of the datacenter's name or of another configured domain. */
+  #isAncestorOfOwnName(name: string, domain: string): boolean {
     const { domains, datacenter } = this.#settings
-    return [`${SERVER}.${domain}`, `${datacenter}.${domain}`, ...domains].some((own) => own.endsWith(`.${name}`))
+    return [`${SERVER_NAME}.${domain}`, `${datacenter}.${domain}`, ...domains].some((own) => own.endsWith(`.${name}`))
   }
 
-  #findService(labels: readonly string[], budget?: ReadBudget): Found | undefined | Promise<Found | undefined> {
-    const place = this.#settings.datacenter.split('.')
-    const isPlaced = labels.slice(-place.length).join('.') === this.#settings.datacenter
-    const placed = isPlaced ? labels.slice(0, -place.length) : labels
-    const kind = placed.at(-1)
-    const rest = placed.slice(0, -1)
-    if (kind === undefined) return NOBODY
+  #findService(labels: readonly string[], budget?: ReadBudget): NameMatch | undefined | Promise<NameMatch | undefined> {
+    const datacenterLabels = this.#settings.datacenter.split('.')
+    const hasDatacenter = labels.slice(-datacenterLabels.length).join('.') === this.#settings.datacenter
+    const relative = hasDatacenter ? labels.slice(0, -datacenterLabels.length) : labels
+    const kind = relative.at(-1)
+    const rest = relative.slice(0, -1)
+    if (kind === undefined) return NO_ENDPOINTS
     if (kind === 'addr') {
       const host = addressOfLabel(rest[0] ?? '')
-      if (rest.length !== 1 || host === undefined) return rest.length === 0 ? NOBODY : undefined
-      return this.#only(host)
+      if (rest.length !== 1 || host === undefined) return rest.length === 0 ? NO_ENDPOINTS : undefined
+      return this.#singleHostMatch(host)
     }
-    if (kind === 'service') return rest.length === 0 ? NOBODY : this.#sources.services.find(rest, budget)
-    // As clients of SkyDNS write it.
-    return isPlaced ? undefined : this.#sources.services.find(placed, budget)
+    if (kind === 'service') return rest.length === 0 ? NO_ENDPOINTS : this.#sources.services.find(rest, budget)
+    // SkyDNS clients omit the `service` label.
+    return hasDatacenter ? undefined : this.#sources.services.find(relative, budget)
   }
 
-  #answerOf(asked: Asked, found: Found | undefined): Answer | Promise<Answer> {
-    if (found === undefined) return this.#nothing(RCODE.noName, asked)
-    if (found === UNKNOWN) return { rcode: RCODE.failed, sets: [] }
-    const { type, name, domain } = asked
-    const answer = (records: readonly RecordSet[]): Answer => {
+  #answerOf(query: ZoneQuery, found: NameMatch | undefined): DnsAnswer | Promise<DnsAnswer> {
+    if (found === undefined) return this.#negativeAnswer(RCODE.NXDOMAIN, query)
+    if (found === UNKNOWN) return { rcode: RCODE.SERVFAIL, sets: [] }
+    const { type, name, domain } = query
+    const answer = (records: readonly RecordSet[]): DnsAnswer => {
       const sets = records.filter((set) => set.count > 0)
-      return sets.length === 0 ? this.#nothing(RCODE.done, asked) : { rcode: RCODE.done, sets }
+      return sets.length === 0 ? this.#negativeAnswer(RCODE.NOERROR, query) : { rcode: RCODE.NOERROR, sets }
     }
     const family = type === TYPE.a ? 4 : type === TYPE.aaaa ? 6 : undefined
-    const alias = name === domain || name === `${SERVER}.${domain}` ? undefined : aliasOf(found, name)
+    const alias = name === domain || name === `${SERVER_NAME}.${domain}` ? undefined : aliasOf(found, name)
     if (alias !== undefined) {
       if (family === undefined) return answer([aliasSet(alias)])
-      return this.#addresses.behind(alias, family).then((set) => answer([aliasSet(alias), set]))
+      return this.#addresses.ofAliasTarget(alias, family).then((set) => answer([aliasSet(alias), set]))
     }
     if (type === TYPE.ns && name === domain) return answer([this.#nameServers(domain)])
     if (type === TYPE.soa && name === domain) return answer([new RecordSet([{ bytes: this.#soa(domain) }])])
-    if (type === TYPE.srv) return answer(this.#services(found, domain))
-    if (type === TYPE.txt) return answer([texts(found)])
+    if (type === TYPE.srv) return answer(this.#srvRecordSets(found, domain))
+    if (type === TYPE.txt) return answer([txtRecordSet(found)])
     if (family !== undefined) {
       const set = this.#addresses.of(found, family)
       if (!(set instanceof Promise)) return answer([set])
-      return set.then((late) => (late === undefined ? { rcode: RCODE.failed, sets: [] } : answer([late])))
+      return set.then((late) => (late === undefined ? { rcode: RCODE.SERVFAIL, sets: [] } : answer([late])))
     }
     if (type !== TYPE.any) return answer([])
-    // Whoever wants all gets one kind: large answers to small questions are what attackers look for. Source: RFC 8482.
+    // An ANY query gets only one record type, to prevent amplification attacks. Source: RFC 8482.
     for (const each of [TYPE.a, TYPE.aaaa, TYPE.srv, TYPE.txt, TYPE.soa]) {
-      const one = this.#answerOf({ ...asked, type: each }, found)
+      const one = this.#answerOf({ ...query, type: each }, found)
       if (one instanceof Promise || one.sets.length > 0) return one
     }
     return answer([])
@@ -244,20 +258,20 @@ export class Zone {
 
   #nameServers(domain: string): RecordSet {
     const { ttl } = this.#settings
-    return new RecordSet([{ bytes: recordBytes({ type: 'NS', name: '.', ttl, data: `${SERVER}.${domain}` }) }])
+    return new RecordSet([{ bytes: recordBytes({ type: 'NS', name: '.', ttl, data: `${SERVER_NAME}.${domain}` }) }])
   }
 
-  /** A set for each priority, the lowest first. */
-  #services({ endpoints }: Found, domain: string): readonly RecordSet[] {
+  /** Returns one record set per priority, the lowest number first. */
+  #srvRecordSets({ endpoints }: NameMatch, domain: string): readonly RecordSet[] {
     const groups = Map.groupBy(endpoints, ({ priority }) => priority)
     const inOrder = [...groups].toSorted(([one], [other]) => one - other)
     return inOrder.map(([, group]) => {
-      const records = group.flatMap((endpoint) => this.#serviceRecord(endpoint, domain) ?? [])
+      const records = group.flatMap((endpoint) => this.#srvRecord(endpoint, domain) ?? [])
       return new RecordSet(records, records.length === group.length ? group.map(({ weight }) => weight) : [])
     })
   }
 
-  #serviceRecord(endpoint: Endpoint, domain: string): DnsRecord | undefined {
+  #srvRecord(endpoint: DnsEndpoint, domain: string): DnsRecord | undefined {
     const { host, port, priority, weight, ttl } = endpoint
     const family = isIP(host)
     if (family === 0 ? !(isDnsName(host) && isHost(host)) : hasZone(host)) return undefined
@@ -268,7 +282,7 @@ export class Zone {
     return { bytes, extra: recordBytes({ type: family === 4 ? 'A' : 'AAAA', name: target, ttl, data: host }) }
   }
 
-  #nothing(rcode: number, { domain }: Asked): Answer {
+  #negativeAnswer(rcode: number, { domain }: ZoneQuery): DnsAnswer {
     return { rcode, sets: [], authority: this.#soa(domain) }
   }
 
@@ -278,7 +292,12 @@ export class Zone {
     const known = this.#soas.get(domain)
     if (known?.index === index) return known.bytes
     const { ttl } = this.#settings
-    const data = { mname: `${SERVER}.${domain}`, rname: `hostmaster.${domain}`, serial: index % 2 ** 32, minimum: ttl }
+    const data = {
+      mname: `${SERVER_NAME}.${domain}`,
+      rname: `hostmaster.${domain}`,
+      serial: index % 2 ** 32,
+      minimum: ttl,
+    }
     const times = { refresh: 3600, retry: 600, expire: 86_400 }
     const bytes = recordBytes({ type: 'SOA', name: domain, ttl, data: { ...data, ...times } })
     this.#soas.set(domain, { index, bytes })
@@ -286,7 +305,7 @@ export class Zone {
   }
 }
 
-function bytesOf({ sets }: Answer): number {
+function bytesOf({ sets }: DnsAnswer): number {
   const { answer, set, record, extra } = OVERHEAD_BYTES
   return sets.reduce<number>(
     (sum, { bytes, count, extras }) => sum + set + bytes + count * record + extras.length * extra,
@@ -294,18 +313,18 @@ function bytesOf({ sets }: Answer): number {
   )
 }
 
-function orNobody(found: Found | undefined): Found {
-  return found === undefined || found === UNKNOWN ? NOBODY : found
+function orNoEndpoints(found: NameMatch | undefined): NameMatch {
+  return found === undefined || found === UNKNOWN ? NO_ENDPOINTS : found
 }
 
-/** Where the system does not tell which address was asked: the first one of that family, loopback last. */
+/** The fallback when the queried address is unknown: the machine's first address of that family, preferring one that is not loopback. */
 function machineAddress(any: string): string {
   const own = Object.values(networkInterfaces()).flatMap((list) => list ?? [])
-  const fitting = own.filter(({ address, scopeid = 0 }) => isIP(address) === isIP(any) && scopeid === 0)
-  return (fitting.find(({ internal }) => !internal) ?? fitting[0])?.address ?? ''
+  const candidates = own.filter(({ address, scopeid = 0 }) => isIP(address) === isIP(any) && scopeid === 0)
+  return (candidates.find(({ internal }) => !internal) ?? candidates[0])?.address ?? ''
 }
 
-function texts({ endpoints }: Found): RecordSet {
+function txtRecordSet({ endpoints }: NameMatch): RecordSet {
   const records = endpoints.flatMap((one) => {
     const data = txtStrings(one.texts)
     const bytes = data.reduce((sum, { length }) => sum + 1 + length, 0)
@@ -313,6 +332,6 @@ function texts({ endpoints }: Found): RecordSet {
       ? []
       : [{ bytes: recordBytes({ type: 'TXT', name: '.', ttl: one.ttl, data }) }]
   })
-  // An answer is cut at the first record that does not fit.
+  // An answer is truncated at the first record that does not fit, so put the shortest first.
   return new RecordSet(records.sort((one, other) => one.bytes.length - other.bytes.length))
 }

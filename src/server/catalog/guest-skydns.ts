@@ -3,7 +3,7 @@
  *
  * Owns: that it shows only what guests may read. It reads the tree at each question, since a copy could be as large as the store.
  */
-import type { Directories, SkydnsSource } from '../../agents/dns/dns-store.ts'
+import type { DirectoryReader, SkydnsSource } from '../../agents/dns/dns-store.ts'
 import type { ByName, SkyFolder } from '../../agents/dns/skydns.ts'
 import { SKYDNS } from '../../agents/dns/skydns.ts'
 import { guestMayAccess } from '../../auth/access.ts'
@@ -16,8 +16,8 @@ export class GuestSkydns implements SkydnsSource {
   readonly done = Promise.resolve()
   /** That of the services is the store's already. */
   readonly index = 0
-  readonly hidden: Directories = { read: (path) => this.#entryAt(path), refresh: () => {} }
-  readonly above = this.hidden
+  readonly hidden: DirectoryReader = { read: (path) => this.#entryAt(path), refresh: () => {} }
+  readonly ancestors = this.hidden
   readonly #store: StateMachine
   readonly #records: AuthRecords
 

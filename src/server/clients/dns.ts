@@ -8,7 +8,7 @@
 import type { Logger } from 'pino'
 import type { DnsStore } from '../../agents/dns/dns-store.ts'
 import type { DnsServer } from '../../agents/dns/server.ts'
-import { type DnsSettings, settleDns } from '../../agents/dns/settings.ts'
+import { type DnsSettings, resolveDnsSettings } from '../../agents/dns/settings.ts'
 import { formatAddress } from '../../catalog/names.ts'
 import type { FreshnessView } from '../../http/ports.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
@@ -40,7 +40,7 @@ export class MemberDns {
     this.#store = {
       openServices: (signal, onChange) => new GuestServices(catalog, store, signal, onChange),
       openSkydns: (signal, onChange) => new GuestSkydns(store, signal, onChange),
-      turns: new ReadTurns(onIncomplete),
+      scheduler: new ReadTurns(onIncomplete),
       onTooManyServices: onIncomplete,
     }
     this.#isTooOld = () => config.dnsMaxStaleMs > 0 && freshness.ageMs > config.dnsMaxStaleMs
@@ -66,7 +66,7 @@ export class MemberDns {
 /** Undefined: nobody wants names. @throws DnsError `MUSTER_DNS_BAD_SETTINGS` */
 export function dnsSettings(config: Config): DnsSettings | undefined {
   if (config.listenDns === '') return undefined
-  return settleDns({
+  return resolveDnsSettings({
     listen: config.listenDns,
     domain: config.dnsDomain,
     datacenter: config.dnsDatacenter,

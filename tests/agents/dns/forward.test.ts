@@ -6,7 +6,7 @@ import { decode } from 'dns-packet'
 import { expect, onTestFinished, test } from 'vitest'
 import { Forwarder } from '../../../src/agents/dns/forward.ts'
 import { Responder } from '../../../src/agents/dns/responder.ts'
-import { settleDns } from '../../../src/agents/dns/settings.ts'
+import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
 import type { Zone } from '../../../src/agents/dns/zone.ts'
 import { SILENT } from '../../../src/agents/log.ts'
 import { askUdp, questionPacket, startDnsRig } from '../../support/dns-rig.ts'
@@ -82,8 +82,13 @@ test('strangers are refused, and silence is a failure after the next server was 
   const ask = async (servers: readonly { host: string; port: number }[], from: string): Promise<number> => {
     const forwarder = new Forwarder(servers)
     onTestFinished(() => forwarder.close())
-    const server = new Responder({ zone, forwarder, settings: settleDns({ forwardFor: 'private' }), log: SILENT })
-    const reply = await server.answer(questionPacket('db.example.test', 'A'), from, false)
+    const server = new Responder({
+      zone,
+      forwarder,
+      settings: resolveDnsSettings({ forwardFor: 'private' }),
+      log: SILENT,
+    })
+    const reply = await server.respond(questionPacket('db.example.test', 'A'), from, false)
     if (reply === undefined) throw new Error('no answer')
     expect(decode(reply).id).toBe(7)
     return reply.readUInt8(3) & 0xf
@@ -108,15 +113,20 @@ test.each([
   [{}, '127.0.0.1', 'www.muster.test', 'forwarded'],
 ])('with %j, a query from %s for %s is %s', async (flags, from, name, expected) => {
   const forwarder = { isOpen: true, ask: async () => 'forwarded' }
-  const responder = new Responder({ zone: { domainOf() {} }, forwarder, settings: settleDns(flags), log: SILENT })
-  const reply = await responder.answer(questionPacket(name, 'A'), from, false, '172.17.0.2')
+  const responder = new Responder({
+    zone: { domainOf() {} },
+    forwarder,
+    settings: resolveDnsSettings(flags),
+    log: SILENT,
+  })
+  const reply = await responder.respond(questionPacket(name, 'A'), from, false, '172.17.0.2')
   expect(reply === 'forwarded' ? reply : decode(reply).rcode).toBe(expected)
 })
 
 test('words that make no sense are refused before anything is opened', () => {
-  const reasonFor = (words: Parameters<typeof settleDns>[0]): string => {
+  const reasonFor = (words: Parameters<typeof resolveDnsSettings>[0]): string => {
     try {
-      return JSON.stringify(settleDns(words))
+      return JSON.stringify(resolveDnsSettings(words))
     } catch (error) {
       return error instanceof Error ? error.message : ''
     }
@@ -128,7 +138,7 @@ test('words that make no sense are refused before anything is opened', () => {
   expect(reasonFor({ domain: 'a..b' })).toContain('is not a domain')
   expect(reasonFor({ forwardFor: '10.0.0.1' })).toContain('expected private, or a subnet')
   expect(reasonFor({ ttlMs: -1 })).toContain('at most a day')
-  expect(settleDns({ listen: ':5353,[::1]:53,10.0.0.1' }).listen).toEqual([
+  expect(resolveDnsSettings({ listen: ':5353,[::1]:53,10.0.0.1' }).listen).toEqual([
     { host: '127.0.0.1', port: 5353 },
     { host: '::1', port: 53 },
     { host: '10.0.0.1', port: 53 },

@@ -1,6 +1,6 @@
 /** Directories that no watch shows: read once, and again while somebody asks. */
 import { expect, onTestFinished, test } from 'vitest'
-import { HiddenDirectories } from '../../../src/agents/dns/hidden.ts'
+import { HiddenDirectories } from '../../../src/agents/dns/hidden-directories.ts'
 import { eventually } from '../../support/eventually.ts'
 import { startStoreWire } from '../../support/store-wire.ts'
 

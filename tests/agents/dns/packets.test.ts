@@ -4,7 +4,7 @@ import { decode, encode } from 'dns-packet'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Forwarder } from '../../../src/agents/dns/forward.ts'
-import { readQuestion } from '../../../src/agents/dns/question.ts'
+import { parseQuestion } from '../../../src/agents/dns/question.ts'
 import { recordBytes } from '../../../src/agents/dns/record.ts'
 import { RecordSet } from '../../../src/agents/dns/record-set.ts'
 import { Responder } from '../../../src/agents/dns/responder.ts'
@@ -98,7 +98,7 @@ function responder(): Responder {
     bytes: recordBytes({ type: 'A', name: '.', ttl: 1, data: `10.0.${at >> 8}.${at & 255}` }),
   }))
   const answer = { rcode: 0, sets: [new RecordSet(records)] }
-  const zone: Pick<Zone, 'domainOf' | 'ask'> = { domainOf: () => 'muster', ask: () => answer }
+  const zone: Pick<Zone, 'domainOf' | 'resolve'> = { domainOf: () => 'muster', resolve: () => answer }
   return new Responder({ zone: zone as Zone, forwarder: new Forwarder([]), log: { ...SILENT, warn: fail } })
 }
 
@@ -136,11 +136,11 @@ test('whatever arrives, there is no fault, and strangers get 512 bytes at most',
       packets,
       fc.constantFrom('203.0.113.7', '10.0.0.7', '2001:db8::1', '::ffff:10.0.0.7'),
       (packet, from) => {
-        const reply = server.answer(packet, from, false)
+        const reply = server.respond(packet, from, false)
         if (reply === undefined) return
         if (reply instanceof Promise) throw new Error('nobody was to be asked')
         const isStranger = from === '203.0.113.7' || from === '2001:db8::1'
-        const read = readQuestion(packet)
+        const read = parseQuestion(packet)
         expect(reply.length).toBeLessThanOrEqual(isStranger ? 512 : Math.max(512, read?.edns?.bytesMax ?? 0))
         // Only who asks a whole question gets more than what was sent.
         if ((reply.readUInt8(3) & 0xf) !== 0) expect(reply.length).toBeLessThanOrEqual(packet.length)

@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { followedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
-import { settleDns } from '../../../src/agents/dns/settings.ts'
+import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
 import { SILENT } from '../../../src/agents/log.ts'
 import type { MusterClient } from '../../../src/client/client.ts'
 import { MusterClient as AnyClient } from '../../../src/entry/client.ts'
@@ -25,7 +25,7 @@ test('a user finds the services that it may read; nobody finds none, and is told
   }
   const found = async (client: MusterClient, name: string): Promise<string> => {
     const server = await DnsServer.open(
-      settleDns({ listen: '127.0.0.1:0' }),
+      resolveDnsSettings({ listen: '127.0.0.1:0' }),
       followedStore(client, '/services', log),
       log,
     )
@@ -46,7 +46,7 @@ test('what a user may no longer read is forgotten', async () => {
   const root = as('root:r')
   await root.set('/services/web/a', '10.0.0.5:80')
   const server = await DnsServer.open(
-    settleDns({ listen: '127.0.0.1:0' }),
+    resolveDnsSettings({ listen: '127.0.0.1:0' }),
     followedStore(as('al:a'), '/services', SILENT),
     SILENT,
   )

@@ -4,7 +4,7 @@ import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Responder } from '../../../src/agents/dns/responder.ts'
 import { DnsSockets } from '../../../src/agents/dns/sockets.ts'
-import { framed } from '../../../src/agents/dns/tcp-frames.ts'
+import { encodeFrame } from '../../../src/agents/dns/tcp-frames.ts'
 
 const QUESTIONS = 2_000
 const ANSWER_BYTES = 60_000
@@ -23,7 +23,7 @@ test.each([false, true])(
     const client = connect({ host: '127.0.0.1', port: sockets.address.port })
     onTestFinished(() => void client.destroy())
     // Small enough to arrive at once.
-    client.write(Buffer.concat(Array.from({ length: QUESTIONS }, () => framed(Buffer.alloc(12)))))
+    client.write(Buffer.concat(Array.from({ length: QUESTIONS }, () => encodeFrame(Buffer.alloc(12)))))
     await once(client, 'readable')
     // The system takes some megabytes.
     expect(answered).toBeLessThan(QUESTIONS / 4)

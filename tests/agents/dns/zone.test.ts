@@ -19,9 +19,9 @@ test('a change of one service costs the others no answer', () => {
     { services, skydns: emptyFolder, index: () => 1 },
   )
   const readAfter = (changed) => {
-    zone.forget(changed)
+    zone.invalidate(changed)
     for (const name of ['web', 'one.web', 'db', 'empty'])
-      void zone.ask({ name: `${name}.service.muster`, domain: 'muster', type: A }, '')
+      void zone.resolve({ name: `${name}.service.muster`, domain: 'muster', type: A }, '')
     return read.splice(0)
   }
   readAfter(undefined)

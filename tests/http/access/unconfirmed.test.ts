@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { followedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
-import { settleDns } from '../../../src/agents/dns/settings.ts'
+import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
 import { SILENT } from '../../../src/agents/log.ts'
 import { decideSecuring } from '../../../src/auth/enable.ts'
 import { AuthRecords } from '../../../src/auth/records.ts'
@@ -108,7 +108,7 @@ test('a write that is never sent twice goes on to the next member', async () => 
 test('DNS starts without a leader, though its user may not read /skydns', async () => {
   const { follower } = await start()
   const server = await DnsServer.open(
-    settleDns({ listen: '127.0.0.1:0' }),
+    resolveDnsSettings({ listen: '127.0.0.1:0' }),
     followedStore(clientOf([follower.url], { auth: 'bo:old' }), '/services', SILENT),
     SILENT,
   )

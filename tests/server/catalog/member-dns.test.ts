@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { followedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
-import { settleDns } from '../../../src/agents/dns/settings.ts'
+import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
 import { SILENT } from '../../../src/agents/log.ts'
 import { putRole } from '../../../src/auth/records.ts'
 import { ReadBudget } from '../../../src/catalog/read-budget.ts'
@@ -20,7 +20,7 @@ import { clientOf } from '../../support/odd-server.ts'
 import { cases } from '../../support/search.ts'
 import { command } from '../../support/store-rig.ts'
 
-const SETTINGS = settleDns({ listen: '127.0.0.1:0', domain: 'muster,sky' })
+const SETTINGS = resolveDnsSettings({ listen: '127.0.0.1:0', domain: 'muster,sky' })
 
 async function serve(store) {
   const server = await DnsServer.open(SETTINGS, store, SILENT)

@@ -1,7 +1,7 @@
 /** Open files are shared out so that what a member needs is left, whatever clients do. */
 import { describe, expect, test } from 'vitest'
 import { dnsFilesMax } from '../../../src/agents/dns/server.ts'
-import { settleDns } from '../../../src/agents/dns/settings.ts'
+import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
 import {
   OWN_FILES,
   openFilesMax,
@@ -40,7 +40,7 @@ describe('open files', () => {
   })
 
   test('for answering DNS are kept for that', () => {
-    const { listen, forward } = settleDns({ listen: '127.0.0.1,10.0.0.1', forward: '10.0.0.2' })
+    const { listen, forward } = resolveDnsSettings({ listen: '127.0.0.1,10.0.0.1', forward: '10.0.0.2' })
     const dnsFiles = dnsFilesMax({ listen, forward })
     expect(dnsFiles).toBeGreaterThan(dnsFilesMax({ listen, forward: [] }))
     expect(shareOpenFiles(wanted(2_048, { dnsFiles }))).toMatchObject({
