@@ -1,4 +1,4 @@
-/** Follows keys as the variables of a program, and says when they have changed. */
+/** Follows keys as the environment variables of a program, and reports when they change. */
 
 import { isDeepStrictEqual } from 'node:util'
 import { pause } from '../../platform/backoff.ts'
@@ -12,37 +12,40 @@ import type { Follower } from '../render/follower.ts'
 import type { Keys, KeysUser } from '../render/keys.ts'
 import { LastGood } from '../render/last-good.ts'
 import type { StateCache } from '../state-cache.ts'
-import { type Environment, environmentOf, mergeEnvironments } from './environment.ts'
+import { environmentOf, mergeEnvironments, type ProgramEnvironment } from './environment.ts'
 
 export interface EnvFollowerOptions {
-  /** A variable of a later one takes the place of an earlier one's. */
+  /** Variables from a later prefix override those from an earlier one. */
   readonly prefixes: readonly string[]
-  /** Those of the prefixes that need not exist. Any other that is missing may be misspelt. */
+  /** The prefixes that need not exist. Any other missing prefix is an error, because it may be misspelt. */
   readonly optional: readonly string[]
-  /** A version of a group records only keys. So a copy cannot tell an empty directory from one that was missing in its version. */
+  /** A version in a rollout group records only keys. So a participant cannot distinguish an empty directory from a missing one. */
   readonly isInGroup: boolean
   readonly upcase: boolean
   readonly wait: Wait
-  /** A running command hears of a change after a random time up to this, so that its copies do not all go at once. Milliseconds. */
+  /**
+   * A change is applied to a running command after a random delay of up to this many milliseconds, so that its instances do not all restart
+   * at once.
+   */
   readonly splayMs: number
-  /** Gets the first variables too. If it throws, the program still has the old ones. */
-  readonly onChange: (variables: Environment, index: number) => Promise<void>
+  /** Also called with the initial variables. If it throws, the program still has the old ones. */
+  readonly onChange: (variables: ProgramEnvironment, index: number) => Promise<void>
   readonly log: Log
   readonly cache?: StateCache | undefined
 }
 
-const READER = 'env'
-/** An environment with which the command has run for so long is good. */
+const CONSUMER_NAME = 'env'
+/** An environment counts as good once the command has run with it for this long. */
 const TRIAL_MS = 3_000
 
 export class EnvFollower implements KeysUser {
   readonly #options: EnvFollowerOptions
   readonly lastGood: LastGood
-  #present: Environment | undefined
+  #current: ProgramEnvironment | undefined
   #problem: string | undefined
-  #lookNow: () => void = () => undefined
+  #checkNow: () => void = () => undefined
   readonly #missing = new Set<string>()
-  /** What is under way. */
+  /** The update in progress. */
   #busy: Promise<void> = Promise.resolve()
 
   constructor(options: EnvFollowerOptions) {
@@ -55,74 +58,77 @@ export class EnvFollower implements KeysUser {
   }
 
   refresh(): Promise<void> {
-    this.#lookNow()
+    this.#checkNow()
     return this.#busy
   }
 
-  /** The variables of keys that were read once. @throws RenderError when the program must not start with them. */
-  once(keys: Keys): Environment {
+  /** Builds the variables from keys that were read once. @throws RenderError if the program must not start with them. */
+  once(keys: Keys): ProgramEnvironment {
     const { prefixes } = this.#options
-    const snapshots = this.lastGood.read(READER, keys, prefixes) ?? []
+    const snapshots = this.lastGood.read(CONSUMER_NAME, keys, prefixes) ?? []
     const variables = this.#environment(snapshots)
-    this.lastGood.keep(READER, prefixes, snapshots)
+    this.lastGood.keep(CONSUMER_NAME, prefixes, snapshots)
     return variables
   }
 
-  /** Until the signal aborts. @param follower Follows the prefixes already. */
-  follow(follower: Follower, keys: Keys, over: AbortSignal): void {
-    if (over.aborted) return
+  /** Runs until the signal aborts. @param follower Must already follow the prefixes. */
+  follow(follower: Follower, keys: Keys, signal: AbortSignal): void {
+    if (signal.aborted) return
     const { prefixes, wait } = this.#options
-    this.#lookNow = () =>
-      this.#look(() => (over.aborted ? undefined : this.lastGood.read(READER, keys, prefixes)), over)
-    const debounce = new Debounce(wait, this.#lookNow)
+    this.#checkNow = () =>
+      this.#checkForChange(
+        () => (signal.aborted ? undefined : this.lastGood.read(CONSUMER_NAME, keys, prefixes)),
+        signal,
+      )
+    const debounce = new Debounce(wait, this.#checkNow)
     const unlisten = prefixes.map((prefix) => follower.peek(prefix)?.listen(() => debounce.change()))
-    unlisten.push(this.lastGood.afterPatience(READER, prefixes, () => debounce.change()))
+    unlisten.push(this.lastGood.afterPatience(CONSUMER_NAME, prefixes, () => debounce.change()))
     debounce.change()
-    over.addEventListener('abort', () => {
+    signal.addEventListener('abort', () => {
       for (const end of unlisten) end?.()
       debounce.stop()
     })
   }
 
-  #look(read: () => readonly Snapshot[] | undefined, over: AbortSignal): void {
+  #checkForChange(read: () => readonly Snapshot[] | undefined, signal: AbortSignal): void {
     const { prefixes, splayMs, log } = this.#options
     this.#busy = this.#busy.then(async () => {
       try {
         let snapshots = read()
-        let news = this.#newsIn(snapshots)
-        if (news !== undefined && this.#present !== undefined && splayMs > 0) {
-          await pause(Math.random() * splayMs, over)
+        let update = this.#detectChange(snapshots)
+        if (update !== undefined && this.#current !== undefined && splayMs > 0) {
+          await pause(Math.random() * splayMs, signal)
           snapshots = read()
-          news = this.#newsIn(snapshots)
+          update = this.#detectChange(snapshots)
         }
-        if (news !== undefined) await this.#take(news.environment, news.index)
-        if (snapshots !== undefined && !over.aborted) this.lastGood.keep(READER, prefixes, snapshots, TRIAL_MS)
+        if (update !== undefined) await this.#applyEnvironment(update.environment, update.index)
+        if (snapshots !== undefined && !signal.aborted) this.lastGood.keep(CONSUMER_NAME, prefixes, snapshots, TRIAL_MS)
         this.#problem = undefined
       } catch (error) {
         const problem = messageOf(error)
-        const standing =
-          this.#present === undefined ? 'the command is not started yet' : 'the command keeps its environment'
-        if (problem !== this.#problem) log.error({}, `${standing}: ${problem}`)
+        const consequence =
+          this.#current === undefined ? 'the command is not started yet' : 'the command keeps its environment'
+        if (problem !== this.#problem) log.error({}, `${consequence}: ${problem}`)
         this.#problem = problem
       }
     })
   }
 
-  #newsIn(
+  #detectChange(
     snapshots: readonly Snapshot[] | undefined,
-  ): { readonly environment: Environment; readonly index: number } | undefined {
+  ): { readonly environment: ProgramEnvironment; readonly index: number } | undefined {
     if (snapshots === undefined) return undefined
     const environment = this.#environment(snapshots)
-    if (this.#present !== undefined && isDeepStrictEqual(this.#present, environment)) return undefined
+    if (this.#current !== undefined && isDeepStrictEqual(this.#current, environment)) return undefined
     return { environment, index: Math.max(...snapshots.map(({ index }) => index)) }
   }
 
-  async #take(environment: Environment, index: number): Promise<void> {
+  async #applyEnvironment(environment: ProgramEnvironment, index: number): Promise<void> {
     await this.#options.onChange(environment, index)
-    this.#present = environment
+    this.#current = environment
   }
 
-  #environment(snapshots: readonly Snapshot[]): Environment {
+  #environment(snapshots: readonly Snapshot[]): ProgramEnvironment {
     const { prefixes, upcase } = this.#options
     const layers = prefixes.map((prefix, at) => {
       const { missing, values } = snapshots[at] as Snapshot
