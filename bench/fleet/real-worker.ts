@@ -9,7 +9,7 @@ import process from 'node:process'
 import { SILENT } from '../../src/agents/log.ts'
 import { Agent, STORE_REQUESTS_MAX } from '../../src/agents/register/agent.ts'
 import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
-import { settleService } from '../../src/agents/register/service.ts'
+import { resolveService } from '../../src/agents/register/service.ts'
 import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { type FleetSpec, PER_AGENT, serviceOf, type Traffic } from './spec.ts'
@@ -52,7 +52,7 @@ async function startAgent(number: number, token: string): Promise<void> {
   for (let at = 0; at < PER_AGENT; at += 1) {
     const name = `service-${serviceOf(number * PER_AGENT + at, spec.instances)}`
     const host = `10.0.${number >> 8}.${number & 255}`
-    agent.add(settleService({ name, id: `machine-${number}:${at}`, host, port: 8080 + at }, settings.ttl))
+    agent.add(resolveService({ name, id: `machine-${number}:${at}`, host, port: 8080 + at }, settings.ttl))
   }
   await agent.settled()
 }

@@ -7,7 +7,7 @@ import { Heartbeat } from '../../src/agents/register/heartbeat.ts'
 import { OutageLog } from '../../src/agents/register/outage-log.ts'
 import { Registration } from '../../src/agents/register/registration.ts'
 import { Semaphore } from '../../src/agents/register/semaphore.ts'
-import { settleService } from '../../src/agents/register/service.ts'
+import { resolveService } from '../../src/agents/register/service.ts'
 import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
 import { MusterClient } from '../../src/entry/client.ts'
 import type { Cluster } from '../cluster.ts'
@@ -78,8 +78,8 @@ export const tokenRestartJob: Job = {
         log: SILENT,
       })
       ends.push(() => registration.close(false, 0).then(() => client.close()))
-      const { instance } = settleService({ name: 'fleet', id, host: '127.0.0.1', port: 80 }, SETTINGS.ttl)
-      registration.want({ ...instance, status: 'passing', since: new Date().toISOString() })
+      const { instance } = resolveService({ name: 'fleet', id, host: '127.0.0.1', port: 80 }, SETTINGS.ttl)
+      registration.setDesired({ ...instance, status: 'passing', since: new Date().toISOString() })
       await registration.settled()
     }
     await inBatches(await inBatches(users, async (id) => [id, await tokenOf(root, id)] as const), register)

@@ -3,7 +3,7 @@
 import { hostname } from 'node:os'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type Check, settleCheck } from '../../../src/agents/register/checks/check.ts'
+import { type HealthCheck, resolveCheck } from '../../../src/agents/register/checks/check.ts'
 import { Group, type GroupOptions } from '../../../src/agents/rollout/group.ts'
 import { REPORT_TTL_SECONDS } from '../../../src/rollout/records.ts'
 import { groupName } from '../config/group-name.ts'
@@ -76,12 +76,12 @@ export function joinGroup(group: string, flags: GroupFlags, parts: GroupParts): 
 }
 
 /** Of a program whose port we do not know. */
-export function healthCheckOf(flags: GroupFlags): Check | undefined {
+export function healthCheckOf(flags: GroupFlags): HealthCheck | undefined {
   const options = checkOf(flags)
   if (options === undefined) return undefined
   if (options.http?.startsWith('/') === true || options.tcp === true || options.tcp === '')
     throw new Error('--check needs a whole address here, such as http://127.0.0.1:8080/health or tcp://127.0.0.1:8080')
-  return settleCheck({ ...CHECK_DEFAULTS, ...options }, { host: '127.0.0.1', port: 0 })
+  return resolveCheck({ ...CHECK_DEFAULTS, ...options }, { host: '127.0.0.1', port: 0 })
 }
 
 function shareOf(text: string): number {

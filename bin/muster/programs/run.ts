@@ -4,7 +4,7 @@ import { resolve } from 'node:path'
 import process from 'node:process'
 import type { Command } from 'commander'
 import { loginName } from '../../../src/agents/login.ts'
-import { settleService } from '../../../src/agents/register/service.ts'
+import { resolveService } from '../../../src/agents/register/service.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import { Follower } from '../../../src/agents/render/follower.ts'
 import { livePathAmong } from '../../../src/agents/rollout/staged-keys.ts'
@@ -73,7 +73,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   const service =
     flags.port === undefined
       ? undefined
-      : settleService(serviceOf(name, flags, portCheckOf(flags)), settings.ttl, flags.hostname)
+      : resolveService(serviceOf(name, flags, portCheckOf(flags)), settings.ttl, flags.hostname)
 
   keepHeapSmall()
   using signals = new Signals()

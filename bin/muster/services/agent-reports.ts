@@ -1,7 +1,7 @@
 /** The ways in which an agent can be asked: its metrics, its status file and its control socket. */
 import type { AgentLog } from '../../../src/agents/log.ts'
 import type { Agent } from '../../../src/agents/register/agent.ts'
-import { Control } from '../../../src/agents/register/control.ts'
+import { ControlServer } from '../../../src/agents/register/control.ts'
 import { StatusFile } from '../../../src/agents/register/status-file.ts'
 import { serveAgentStatus } from '../../../src/agents/register/status-pages.ts'
 import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
@@ -19,7 +19,7 @@ export async function openReports(
     report.close().catch((error: unknown) => log.warn({ err: error }, 'could not end in order'))
   if (flags.metricsAddr !== undefined) stack.adopt(await serveAgentStatus(flags.metricsAddr, agent), close)
   if (flags.statusFile !== undefined) stack.adopt(new StatusFile(flags.statusFile, agent, log), close)
-  const control = flags.once === true ? undefined : await Control.open(runtimeFolder(), agent, log)
+  const control = flags.once === true ? undefined : await ControlServer.open(runtimeFolder(), agent, log)
   if (control === undefined) return undefined
   control.hold = supervisor?.hold.bind(supervisor)
   return stack.adopt(control, close).path

@@ -82,11 +82,19 @@ export async function runAgent({
   })
   // A member that hangs must leave time to deregister at another.
   const store = clientStore(client, (): number =>
-    requestTimeoutMs(agent.isUnlisting ? flags.shutdownTimeout / 2 : settings.refreshMs),
+    requestTimeoutMs(agent.isRemovingAddresses ? flags.shutdownTimeout / 2 : settings.refreshMs),
   )
   const looksFirst = flags.once === true
   const follow = looksFirst ? undefined : client.followTogether.bind(client)
-  const agent = new Agent({ store, settings, log, follow, shutdownMs: flags.shutdownTimeout, looksFirst, takesOver })
+  const agent = new Agent({
+    store,
+    settings,
+    log,
+    follow,
+    shutdownMs: flags.shutdownTimeout,
+    checksFirst: looksFirst,
+    takesOver,
+  })
   const over = new AbortController()
   const source = feed({ agent, store, log, signal: over.signal })
   const supervisor =

@@ -5,7 +5,7 @@
  */
 
 import type { Command } from 'commander'
-import { drainAt, reportsOf, resyncAll } from '../../../src/agents/register/control-client.ts'
+import { drainViaAgent, fetchAgentReports, resyncAll } from '../../../src/agents/register/control-client.ts'
 import { runCommand, say } from '../cli/exit.ts'
 import { print, printLine } from '../cli/output.ts'
 import { runtimeFolder } from './agent-flags.ts'
@@ -54,7 +54,7 @@ export function addAgent(program: Command): void {
     .description('print the status of all agents as JSON, even while the store is unreachable')
     .action(() =>
       askingAll(async (onSilent) => {
-        const agents = (await reportsOf(runtimeFolder(), onSilent)).map(({ report }) => report)
+        const agents = (await fetchAgentReports(runtimeFolder(), onSilent)).map(({ report }) => report)
         print(JSON.stringify({ agents }, undefined, 2))
         return agents.length
       }),
@@ -62,7 +62,7 @@ export function addAgent(program: Command): void {
 }
 
 async function drain(name: string, id: string | undefined, drained: boolean): Promise<number> {
-  const { status, body } = await drainAt(runtimeFolder(), name, id, drained)
+  const { status, body } = await drainViaAgent(runtimeFolder(), name, id, drained)
   if (status === 200) {
     printLine(`${body['id']}: ${body['status']}`)
     return 0

@@ -5,8 +5,8 @@
  */
 
 import type { Command } from 'commander'
-import { type CheckOptions, checkOptionsOf } from '../../../src/agents/register/checks/check.ts'
-import { type HttpCheckOptions, headersIn } from '../../../src/agents/register/checks/http-target.ts'
+import { type CheckOptions, parseCheckText } from '../../../src/agents/register/checks/check.ts'
+import { type HttpCheckOptions, parseHeaderLines } from '../../../src/agents/register/checks/http-target.ts'
 import { RegisterError } from '../../../src/catalog/errors.ts'
 import { wholeNumber } from '../cli/connection.ts'
 import { collect, spanMs } from '../cli/go-values.ts'
@@ -79,7 +79,7 @@ export function checkOf(flags: CheckFlags): CheckOptions | undefined {
     throw wrong('--initial-status must be passing or critical')
   }
   return {
-    ...checkOptionsOf(check),
+    ...parseCheckText(check),
     ...http,
     ...(checkInterval === undefined ? {} : { interval: checkInterval / 1000 }),
     ...(checkTimeout === undefined ? {} : { timeout: checkTimeout / 1000 }),
@@ -93,7 +93,15 @@ export function checkOf(flags: CheckFlags): CheckOptions | undefined {
 function httpOptionsOf(flags: CheckFlags): HttpCheckOptions {
   const { checkMethod: method, checkHeader, checkUser: user, checkStatus: status } = flags
   const { checkServerName: serverName, checkCa: ca, checkSkipVerify: skipVerify } = flags
-  const all = { method, headers: checkHeader && headersIn(checkHeader), user, status, serverName, ca, skipVerify }
+  const all = {
+    method,
+    headers: checkHeader && parseHeaderLines(checkHeader),
+    user,
+    status,
+    serverName,
+    ca,
+    skipVerify,
+  }
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined))
 }
 

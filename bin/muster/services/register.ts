@@ -7,7 +7,7 @@
 import process from 'node:process'
 import type { Command } from 'commander'
 import { registerPermanently } from '../../../src/agents/register/permanent.ts'
-import { type Service, settleService } from '../../../src/agents/register/service.ts'
+import { resolveService, type Service } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
 import { keysOf } from '../../../src/catalog/layouts/keys.ts'
 import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
@@ -109,7 +109,7 @@ async function run(name: string, rest: readonly string[], flags: RegisterFlags, 
   const command = file === undefined || name === '' ? rest : [name, ...rest]
   const read = (): Promise<readonly Service[]> =>
     file === undefined
-      ? Promise.resolve([settleService(serviceOf(name, flags, check), settings.ttl, flags.hostname)])
+      ? Promise.resolve([resolveService(serviceOf(name, flags, check), settings.ttl, flags.hostname)])
       : readServices(file, settings.ttl, flags.hostname, flags)
   // Mistakes are told before anything is started.
   const services = await read()

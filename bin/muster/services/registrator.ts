@@ -9,8 +9,13 @@ import { hostname } from 'node:os'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { SILENT } from '../../../src/agents/log.ts'
-import { checkOptionsOf } from '../../../src/agents/register/checks/check.ts'
-import { type AddressChoice, isChosen, ownAddress, ownAddress6 } from '../../../src/agents/register/own-address.ts'
+import { parseCheckText } from '../../../src/agents/register/checks/check.ts'
+import {
+  type AddressFilter,
+  hasAddressFilter,
+  ownAddress,
+  ownAddress6,
+} from '../../../src/agents/register/own-address.ts'
 import type { Service } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
 import type { Engine } from '../../../src/agents/registrator/engine.ts'
@@ -171,7 +176,7 @@ async function servicesIn(
   file: string | undefined,
   { hostName, deregisterAfter }: ContainerRules,
   { ttl }: AnnounceSettings,
-  choice: AddressChoice,
+  choice: AddressFilter,
 ): Promise<readonly Service[]> {
   const read = file === undefined ? [] : await readServices(file, ttl, hostName, choice)
   return read.map((service) => ({
@@ -247,7 +252,7 @@ function engineFeed({ agent, store, log, signal }: AgentParts, feed: EngineFeed)
 }
 
 function rulesOf(flags: RegistratorFlags): ContainerRules {
-  if (flags.ip !== undefined && isChosen(flags)) {
+  if (flags.ip !== undefined && hasAddressFilter(flags)) {
     throw new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', 'give --ip, or --interface or --subnet, not both')
   }
   return {
@@ -262,7 +267,7 @@ function rulesOf(flags: RegistratorFlags): ContainerRules {
     tags: flags.tags ?? '',
     initialStatus: flags.initialStatus,
     envAttrs: flags.envAttrs,
-    checkDefault: flags.checkDefault === undefined ? undefined : checkOptionsOf(flags.checkDefault),
+    checkDefault: flags.checkDefault === undefined ? undefined : parseCheckText(flags.checkDefault),
     deregisterAfter: flags.deregisterAfter === undefined ? undefined : flags.deregisterAfter / 1000,
     allowsCommands: flags.allowCmdChecks === true,
   }

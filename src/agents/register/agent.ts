@@ -1,8 +1,8 @@
 /**
- * All the services that one process registers.
+ * The registration agent, which manages all service instances that one process registers.
  *
- * Owns: which there should be and which there are, one at a time under each id, the bounds on what goes on at once. Leaves to
- * others: each announcement; where the services come from (files, containers, the command line).
+ * It reconciles the running announcements with the desired services, allows one announcement per id at a time, and limits concurrency. The
+ * caller supplies the services, from files, containers or the command line.
  */
 
 import { RegisterError } from '../../catalog/errors.ts'
@@ -21,112 +21,120 @@ import type { KeyStore } from './ports.ts'
 import { Semaphore } from './semaphore.ts'
 import { keyOfInstance, movedService, type Service } from './service.ts'
 
-/** Instances of one agent. One more is refused, with a line in the log. */
+/** The most instances that one agent registers. Further ones are refused with a warning in the log. */
 export const INSTANCES_MAX = 10_000
 /**
- * Instances that ask the store at a time. Servers take many requests in one turn, so it is cheap to ask side by side, and on a slow
- * network or a busy machine it is the only way to keep hundreds alive: 64 at half a second each are 128 refreshes a second.
+ * The most instances with a store request in flight. Servers batch requests, so concurrency is cheap. On a slow network or a busy machine
+ * it is the only way to keep hundreds alive: 64 at half a second each are 128 refreshes a second.
  */
 export const STORE_REQUESTS_MAX = 64
 /**
- * The limit until the store answers. Each request needs a connection, and a timeout closes it. With little CPU, 64 TLS handshakes at once
+ * The limit until the store responds. Each request needs a connection, and a timeout closes it. With little CPU, 64 TLS handshakes at once
  * would all time out, and so would their retries.
  */
-const STORE_REQUESTS_AT_FIRST = 8
+const STORE_REQUESTS_INITIAL = 8
 const CHECKS_MAX = 32
-/** Drains that are remembered for instances that are not there. More: the oldest is forgotten. */
+/** The most drains remembered, including those of removed instances. Beyond that the oldest is dropped. */
 const DRAINS_MAX = 10_000
 
-export interface AgentOptions {
+export interface RegisterAgentOptions {
   readonly store: KeyStore
   readonly settings: RegistrationSettings
   readonly log: AgentLog
-  /** Missing: drains in the store are read at the start, and not followed. */
+  /** If omitted, drains in the store are read once at startup and not watched. */
   readonly follow?: FollowDirectories | undefined
-  /** How long removing may take, of one instance or of all at the end. Milliseconds. */
+  /** The timeout for deregistering one instance, or all instances at shutdown. */
   readonly shutdownMs: number
-  /** Nothing is registered before its check has looked once. */
-  readonly looksFirst?: boolean
-  /** What an earlier agent left as well stays so until a check says otherwise. */
+  /** Do not register an instance until its first health check has finished. */
+  readonly checksFirst?: boolean
+  /** An instance that a previous agent left registered as healthy stays healthy until a check fails. */
   readonly takesOver?: boolean
 }
 
 export class Agent {
-  /** As in `AgentContext`. */
+  /** Called when an instance has a new status, before it is written to the store. */
   onStatus: () => void = () => {}
-  readonly #around: AgentContext
+  readonly #context: AgentContext
   readonly #shutdownMs: number
-  readonly #wanted = new Map<string, Service>()
+  readonly #desired = new Map<string, Service>()
   readonly #live = new Map<string, Announcement>()
   readonly #closing = new Map<string, Promise<boolean>>()
-  /** What was told of instances whose predecessors are still closing. */
-  readonly #told = new Map<string, CheckResult>()
-  /** Keys of instances that are drained, so that one that starts anew is, too. */
+  /** Reported health of instances that wait for the previous announcement with the same id to close. */
+  readonly #pendingHealth = new Map<string, CheckResult>()
+  /** Keys of drained instances, so that an instance that is added again starts out drained. */
   readonly #drained = new Set<string>()
-  readonly #stopWatching = watchAddresses(() => {
-    for (const service of this.#wanted.values()) {
-      const moved = movedService(service, this.#around.log)
+  readonly #stopWatchingAddresses = watchAddresses(() => {
+    for (const service of this.#desired.values()) {
+      const moved = movedService(service, this.#context.log)
       if (moved !== undefined) this.add(moved)
     }
   })
   #override: StatusOverride | undefined
   #closed = false
 
-  constructor({ store, settings, log, follow, shutdownMs, looksFirst = false, takesOver = false }: AgentOptions) {
-    const storeGate = new Semaphore(STORE_REQUESTS_MAX, STORE_REQUESTS_AT_FIRST)
+  constructor({
+    store,
+    settings,
+    log,
+    follow,
+    shutdownMs,
+    checksFirst = false,
+    takesOver = false,
+  }: RegisterAgentOptions) {
+    const storeGate = new Semaphore(STORE_REQUESTS_MAX, STORE_REQUESTS_INITIAL)
     const checkGate = new Semaphore(CHECKS_MAX)
     const outages = new OutageLog(log)
     const drains = follow && new DrainWatch(follow, store, settings.refreshMs)
     const heartbeat = new Heartbeat(store, settings.refreshMs)
     const shared = { store, settings, log, heartbeat, storeGate, checkGate, outages, drains }
-    this.#around = { ...shared, looksFirst, takesOver, onStatus: () => this.onStatus() }
+    this.#context = { ...shared, checksFirst, takesOver, onStatus: () => this.onStatus() }
     this.#shutdownMs = shutdownMs
   }
 
   /**
-   * Registers these in the place of others: new ones begin, changed ones change in place, those of `before` that are left out are removed.
-   * @param before see `keyOfInstance`; everything, unless told otherwise.
+   * Replaces a set of services. New ones are registered, changed ones are updated in place, and the rest of `before` is removed.
+   * @param before The keys (see `keyOfInstance`) of the services to replace. Default: all.
    */
-  replace(services: readonly Service[], before: readonly string[] = [...this.#wanted.keys()]): void {
+  replace(services: readonly Service[], before: readonly string[] = [...this.#desired.keys()]): void {
     const keys = new Set(services.map(({ instance }) => keyOfInstance(instance)))
     for (const key of before) if (!keys.has(key)) this.remove(key)
     for (const service of services) this.add(service)
   }
 
-  /** Registers a service, or changes the one with the same name and id. @param told its health, as somebody else found it */
-  add(service: Service, told?: CheckResult): void {
+  /** Registers a service, or updates the one with the same name and id. @param health The result of an external health check. */
+  add(service: Service, health?: CheckResult): void {
     const key = keyOfInstance(service.instance)
-    if (this.#wanted.size >= INSTANCES_MAX && !this.#wanted.has(key)) {
-      this.#around.log.warn({ key }, `not registered: this agent has ${INSTANCES_MAX} instances already`)
+    if (this.#desired.size >= INSTANCES_MAX && !this.#desired.has(key)) {
+      this.#context.log.warn({ key }, `not registered: this agent has ${INSTANCES_MAX} instances already`)
       return
     }
-    this.#wanted.set(key, service)
+    this.#desired.set(key, service)
     const live = this.#live.get(key)
-    // Known before the first word to the store: one that is unhealthy must not be shown as healthy for a moment.
-    if (told !== undefined && live === undefined) this.#told.set(key, told)
-    this.#follow(key)
-    if (told !== undefined) live?.tell(told)
+    // Store the health before the first write, so that an unhealthy instance is never published as healthy.
+    if (health !== undefined && live === undefined) this.#pendingHealth.set(key, health)
+    this.#reconcile(key)
+    if (health !== undefined) live?.reportHealth(health)
   }
 
   /** @param key see `keyOfInstance` */
   remove(key: string): void {
-    this.#wanted.delete(key)
-    this.#told.delete(key)
-    this.#follow(key)
+    this.#desired.delete(key)
+    this.#pendingHealth.delete(key)
+    this.#reconcile(key)
   }
 
   /** Whether an instance is registered. @param key see `keyOfInstance` */
   has(key: string): boolean {
-    return this.#wanted.has(key)
+    return this.#desired.has(key)
   }
 
-  /** What is known of all instances, whether or not the store can be asked. */
+  /** The local status of all instances. It is available even while the store is unreachable. */
   get status(): readonly AnnouncementStatus[] {
     return [...this.#live.values()].map(({ status }) => status)
   }
 
-  /** Somebody waits for its addresses to go. */
-  get isUnlisting(): boolean {
+  /** True while the agent is closing, or its supervisor is draining all instances. */
+  get isRemovingAddresses(): boolean {
     return this.#closed || this.#override?.status === 'draining'
   }
 
@@ -136,7 +144,10 @@ export class Agent {
     )
   }
 
-  /** Takes new connections away from an instance, or gives them back; resolves with its status when the store says so. @throws RegisterError as `find`. */
+  /**
+   * Drains or undrains an instance. Resolves with its status once the store has the change.
+   * @throws RegisterError unless exactly one instance matches.
+   */
   async drain(name: string, id: string | undefined, drained: boolean): Promise<AnnouncementStatus> {
     const found = this.#find(name, id)
     const key = keyOfInstance(found.service.instance)
@@ -146,27 +157,30 @@ export class Agent {
     return found.status
   }
 
-  /** What the supervisor of the program says of all instances. Undefined: their own checks decide. */
+  /** Sets a status from the program's supervisor for all instances. With undefined, their own checks decide again. */
   override(override: StatusOverride | undefined): void {
     this.#override = override
     for (const announcement of this.#live.values()) announcement.override(override)
   }
 
-  /** Compares all with the store now. */
+  /** Compares the keys of all instances with the store now. */
   resync(): void {
     for (const announcement of this.#live.values()) announcement.resync()
   }
 
-  /** Resolves when the store holds all that is registered now. */
+  /** Resolves when the store has the current state of all instances. */
   async settled(): Promise<void> {
     await Promise.all([...this.#live.values()].map((announcement) => announcement.settled()))
   }
 
-  /** Ends everything; resolves within the time for it, true when nothing of ours is left in the store. @param crash see `Announcement.close` */
+  /**
+   * Closes all announcements within `shutdownMs`. Resolves to true if none of their keys is left in the store.
+   * @param crash See `Announcement.close`.
+   */
   async close(deregister: boolean, crash?: string): Promise<boolean> {
     this.#closed = true
-    this.#stopWatching()
-    this.#wanted.clear()
+    this.#stopWatchingAddresses()
+    this.#desired.clear()
     const live = [...this.#live.values()]
     this.#live.clear()
     const done = await Promise.all([
@@ -196,10 +210,10 @@ export class Agent {
     throw new RegisterError('MUSTER_REGISTER_NO_AGENT', why)
   }
 
-  /** Brings one instance to what is wanted of it. Under one id nothing begins before its predecessor is gone. */
-  #follow(key: string): void {
+  /** Starts, updates or closes one instance's announcement. A new one waits until the previous one with that id has closed. */
+  #reconcile(key: string): void {
     if (this.#closing.has(key) || this.#closed) return
-    const service = this.#wanted.get(key)
+    const service = this.#desired.get(key)
     const live = this.#live.get(key)
     if (service === undefined) {
       if (live === undefined) return
@@ -208,14 +222,14 @@ export class Agent {
       this.#closing.set(key, closing)
       void closing.finally(() => {
         this.#closing.delete(key)
-        this.#follow(key)
+        this.#reconcile(key)
       })
     } else if (live === undefined) {
       this.#live.set(
         key,
-        new Announcement(service, this.#around, this.#drained.has(key), this.#told.get(key), this.#override),
+        new Announcement(service, this.#context, this.#drained.has(key), this.#pendingHealth.get(key), this.#override),
       )
-      this.#told.delete(key)
+      this.#pendingHealth.delete(key)
     } else if (JSON.stringify(live.service) !== JSON.stringify(service)) live.change(service)
   }
 }

@@ -1,8 +1,8 @@
 /**
- * One service of this machine, registered as it is: healthy, unhealthy, or draining.
+ * An announcement publishes one local service instance with its current status: healthy, unhealthy or draining.
  *
- * Owns: the status that follows from checks and drains, why and since when, and taking out what was critical for too long. Leaves to
- * others: the store (registration), looking (checks).
+ * It derives the status from health checks and drains, and deregisters an instance that stays critical for too long. `registration.ts`
+ * writes the keys, and `checks/` runs the checks.
  */
 import { CRASH_SECONDS, toCrashRecord } from '../../catalog/crash.ts'
 import { LOCAL_DRAIN } from '../../catalog/drain.ts'
@@ -19,81 +19,87 @@ import { Registration } from './registration.ts'
 import { describeInstance, type Service } from './service.ts'
 import { StoredDrain } from './stored-drain.ts'
 
-/** What is known of an announcement now, whether or not the store can be asked. */
+/** The local status of an announcement. It is available even while the store is unreachable. */
 export interface AnnouncementStatus {
   readonly name: string
   readonly id: string
   readonly host: string
   readonly port: number
   readonly status: InstanceStatus
-  /** RFC 3339. */
+  /** The time of the last status change, in RFC 3339 format. */
   readonly since: string
   readonly tags: readonly string[]
-  /** What its check has found, or why the store asks for a drain; empty: nothing yet. */
+  /** The reason from the last check, or the reason of a drain in the store. Empty if there is none yet. */
   readonly reason: string
   readonly store: StoreState
-  /** Seconds since the store agreed; null: it never did. */
+  /** Seconds since the store was last known to match the registration. Null if it never was. */
   readonly agreedSecondsAgo: number | null
-  /** Why the store is away; empty: it is not. */
+  /** Why the store is unreachable. Empty if it is reachable. */
   readonly error: string
 }
 
-/** A status that counts instead of the instance's own health. */
+/** A status that takes precedence over the instance's own health. */
 export type StatusOverride = Pick<ServiceInstance, 'status' | 'reason' | 'check'>
 
 export class Announcement {
-  readonly #around: AgentContext
+  readonly #context: AgentContext
   #registration: Registration
   #storedDrain: StoredDrain
   #service: Service
-  /** The service's, or its fallback id. */
+  /** The id in use: the service's own id, or its fallback id. */
   #id: string
   #override: StatusOverride | undefined
   #checker: Checker | undefined
   #health: CheckResult['status']
-  /** Of the last check. Undefined: there is none yet. */
+  /** The result of the last check. Undefined before the first one. */
   #diagnosis: Diagnosis | undefined
-  /** Through the agent's socket or the library. */
+  /** Drained locally, through the control socket or the library. */
   #drained = false
   /** Critical for longer than `deregisterAfter`. */
-  #outOfTime = false
+  #criticalTooLong = false
   #timer: NodeJS.Timeout | undefined
   #status: InstanceStatus
-  #since = nowText()
-  /** What the store was told last; undefined: nothing yet. */
-  #told: string | undefined
+  #since = nowTimestamp()
+  /** The serialized state last passed to the registration. Undefined before the first time. */
+  #published: string | undefined
   #closed = false
-  readonly #over = new AbortController()
+  readonly #shutdown = new AbortController()
   #closing: Promise<boolean> | undefined
-  #looking: Promise<void> | undefined
+  #initialCheck: Promise<void> | undefined
   #isTakingOver = false
-  /** The store did not say what an earlier agent has left. Only a check may then call the instance critical. */
+  /** The previous agent's keys could not be read. Until a check has run, the instance is then not published as critical. */
   #mayBeListed = false
 
   /**
-   * @param drained whether new connections are kept away from the beginning
-   * @param told its health, where somebody else has found that already
+   * @param drained Whether the instance starts out drained.
+   * @param health The result of an external health check, if there is one already.
    */
-  constructor(service: Service, around: AgentContext, drained = false, told?: CheckResult, override?: StatusOverride) {
+  constructor(
+    service: Service,
+    context: AgentContext,
+    drained = false,
+    health?: CheckResult,
+    override?: StatusOverride,
+  ) {
     this.#override = override
-    this.#around = around
+    this.#context = context
     this.#service = service
     this.#id = service.instance.id
-    this.#health = told?.status ?? service.initialStatus
-    this.#diagnosis = told
+    this.#health = health?.status ?? service.initialStatus
+    this.#diagnosis = health
     this.#drained = drained
     this.#status = drained ? 'draining' : (override?.status ?? this.#health)
-    const collision = { looksFirst: service.replacesOtherAddress !== true, move: () => this.#useFallbackId() }
-    this.#registration = new Registration(around, service.fallbackId === undefined ? undefined : collision)
-    this.#storedDrain = new StoredDrain(service.instance, around, () => this.#update())
-    if (around.takesOver === true && around.looksFirst !== true && service.check?.initialStatus === 'critical') {
-      this.#looking = this.#takeOver()
+    const collision = { claimsFirst: service.replacesOtherAddress !== true, move: () => this.#useFallbackId() }
+    this.#registration = new Registration(context, service.fallbackId === undefined ? undefined : collision)
+    this.#storedDrain = new StoredDrain(service.instance, context, () => this.#update())
+    if (context.takesOver === true && context.checksFirst !== true && service.check?.initialStatus === 'critical') {
+      this.#initialCheck = this.#takeOver()
       return
     }
-    this.#begin()
-    if (around.looksFirst !== true) return
-    this.#looking = this.#checker?.firstLook.then(() => {
-      this.#looking = undefined
+    this.#start()
+    if (context.checksFirst !== true) return
+    this.#initialCheck = this.#checker?.firstProbe.then(() => {
+      this.#initialCheck = undefined
       this.#update()
     })
   }
@@ -119,11 +125,11 @@ export class Announcement {
     }
   }
 
-  /** Resolves when the store holds what is the case now. Rejects when closed before. */
+  /** Resolves when the store has the current state. Rejects if the announcement is closed first. */
   async settled(): Promise<void> {
-    await this.#looking
+    await this.#initialCheck
     if (!this.#storedDrain.isKnown) await this.#storedDrain.settled()
-    if (this.#told === undefined) throw new Error('the registration was closed')
+    if (this.#published === undefined) throw new Error('the registration was closed')
     const registration = this.#registration
     await registration.settled().catch((error: unknown) => {
       if (registration === this.#registration) throw error
@@ -143,17 +149,17 @@ export class Announcement {
       if (override === undefined) this.#startChecker()
     }
     this.#update()
-    this.#around.log.info({ name, id, status: this.#status, reason: override?.reason }, 'the status has changed')
+    this.#context.log.info({ name, id, status: this.#status, reason: override?.reason }, 'the status has changed')
   }
 
-  /** No new connections from now on; resolves when the store says so. */
+  /** Drains the instance, so that it gets no new connections. Resolves once the store has the change. */
   drain(): Promise<void> {
     this.#drained = true
     this.#update()
     return this.settled()
   }
 
-  /** Takes a drain back, also one that stands in the store; resolves when the store says so. */
+  /** Cancels a local drain and a drain in the store. Resolves once the store has the change. */
   async undrain(): Promise<void> {
     this.#drained = false
     this.#update()
@@ -161,25 +167,25 @@ export class Announcement {
     return this.settled()
   }
 
-  /** Health as somebody else found it; for services that are checked elsewhere. */
-  tell(result: CheckResult): void {
+  /** Applies a health result, from the instance's own checker or from an external check. */
+  reportHealth(result: CheckResult): void {
     if (this.#closed) return
     const { name, id } = this.#instance
     const fields = { name, id, status: result.status, reason: result.reason, output: result.output || undefined }
-    if (result.status !== this.#health) this.#around.log.info(fields, 'health has changed')
+    if (result.status !== this.#health) this.#context.log.info(fields, 'health has changed')
     else if (result.status !== 'passing' && !isSameDiagnosis(result, this.#diagnosis)) {
-      this.#around.log.info(fields, 'the check does not pass')
+      this.#context.log.info(fields, 'the check does not pass')
     }
     this.#health = result.status
     this.#diagnosis = result
     this.#update()
   }
 
-  /** The same instance, described anew. A drain stays. */
+  /** Updates the definition of the same instance. A drain stays in effect. */
   change(service: Service): void {
     const before = this.#service
     this.#service = service
-    // It begins with what it is now.
+    // `#takeOver` will start with the new definition.
     if (this.#isTakingOver) return
     if (
       JSON.stringify(service.check) !== JSON.stringify(before.check) ||
@@ -187,13 +193,13 @@ export class Announcement {
     ) {
       void this.#checker?.close()
       this.#checker = undefined
-      // Another way to look at the same address makes it no worse: a healthy one would vanish until the first look.
-      const staysGood = service.check !== undefined && this.#health !== 'critical' && isSamePlace(before, service)
-      if (!staysGood) {
+      // A healthy instance stays healthy if only its check changes. Otherwise it would vanish until the new check has run.
+      const staysHealthy = service.check !== undefined && this.#health !== 'critical' && isSameAddress(before, service)
+      if (!staysHealthy) {
         this.#health = service.initialStatus
         this.#diagnosis = undefined
       }
-      this.#begin()
+      this.#start()
     }
     this.#update()
   }
@@ -204,19 +210,19 @@ export class Announcement {
   }
 
   /**
-   * Ends checks and heartbeats and, unless told otherwise, takes the instance out of the store. Resolves within the time; true when
-   * nothing of it is left there. The first call counts.
-   * @param crash Why its program has ended. A record says so for a while.
+   * Stops checks and heartbeats and, with `deregister`, removes the instance from the store. Resolves within `timeoutMs`, to true if none
+   * of its keys is left. Later calls return the result of the first.
+   * @param crash Why the instance's program crashed. It is kept in a record for a while.
    */
   close(deregister: boolean, timeoutMs: number, crash?: string): Promise<boolean> {
-    this.#closing ??= this.#end(deregister, timeoutMs, crash)
+    this.#closing ??= this.#close(deregister, timeoutMs, crash)
     return this.#closing
   }
 
-  async #end(deregister: boolean, timeoutMs: number, crash?: string): Promise<boolean> {
+  async #close(deregister: boolean, timeoutMs: number, crash?: string): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs
     this.#closed = true
-    this.#over.abort()
+    this.#shutdown.abort()
     clearTimeout(this.#timer)
     const hasYielded = this.#registration.state === 'yielded'
     const [done] = await Promise.all([
@@ -226,18 +232,18 @@ export class Announcement {
     ])
     if (hasYielded) return done
     const instance = this.#instance
-    if (crash !== undefined) this.#around.log.warn({}, `${describeInstance(instance)} has crashed: ${crash}`)
+    if (crash !== undefined) this.#context.log.warn({}, `${describeInstance(instance)} has crashed: ${crash}`)
     if (deregister && done && crash !== undefined) await this.#recordCrash(crash, deadlineMs)
-    else if (deregister && done) this.#around.log.info({}, `deregistered ${describeInstance(instance)}`)
+    else if (deregister && done) this.#context.log.info({}, `deregistered ${describeInstance(instance)}`)
     else if (deregister)
-      this.#around.log.warn({}, `could not deregister ${describeInstance(instance)}: its TTL will remove it`)
+      this.#context.log.warn({}, `could not deregister ${describeInstance(instance)}: its TTL will remove it`)
     return done
   }
 
-  /** Only where no successor has registered meanwhile. */
+  /** Writes a crash record, unless a successor has registered in the meantime. */
   async #recordCrash(reason: string, deadlineMs: number): Promise<void> {
-    const { store, settings, log } = this.#around
-    const instance = toCrashRecord(this.#instance, reason, nowText())
+    const { store, settings, log } = this.#context
+    const instance = toCrashRecord(this.#instance, reason, nowTimestamp())
     const signal = AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs - performance.now())))
     const layouts = settings.layouts.filter((layout) => layout === 'registrator')
     for (const { path, value } of keysOf(instance, layouts, { ...settings, exposedPort: instance.port })) {
@@ -252,92 +258,105 @@ export class Announcement {
     void this.#registration.close(false, 0)
     void this.#storedDrain.close()
     this.#id = this.#service.fallbackId ?? this.#id
-    this.#around.log.info({}, `another address has the default id: announcing ${describeInstance(this.#instance)}`)
-    this.#told = undefined
-    this.#registration = new Registration(this.#around)
-    this.#storedDrain = new StoredDrain(this.#instance, this.#around, () => this.#update())
+    this.#context.log.info({}, `another address has the default id: announcing ${describeInstance(this.#instance)}`)
+    this.#published = undefined
+    this.#registration = new Registration(this.#context)
+    this.#storedDrain = new StoredDrain(this.#instance, this.#context, () => this.#update())
   }
 
   async #takeOver(): Promise<void> {
     this.#isTakingOver = true
-    const { store, storeGate, settings } = this.#around
+    const { store, storeGate, settings } = this.#context
     const { instance, exposedPort } = this.#service
     const keys = keysOf(instance, settings.layouts, { ...settings, exposedPort })
     const wasHealthy = await storeGate
-      .run(() => wasHealthyBefore(store, instance, keys, this.#over.signal))
+      .run(() => wasHealthyBefore(store, instance, keys, this.#shutdown.signal))
       .catch(() => undefined)
     this.#mayBeListed = wasHealthy === undefined
     this.#isTakingOver = false
-    this.#looking = undefined
+    this.#initialCheck = undefined
     if (this.#closed) return
     this.#health = wasHealthy ? 'passing' : this.#service.initialStatus
-    this.#begin()
+    this.#start()
     this.#update()
   }
 
-  #begin(): void {
+  #start(): void {
     const { check } = this.#service
     const status = this.#override?.status ?? this.#health
-    this.#around.log.info({ status }, `announcing ${describeInstance(this.#instance)}`)
+    this.#context.log.info({ status }, `announcing ${describeInstance(this.#instance)}`)
     if (check?.target.kind === 'http' && check.target.url.includes('#')) {
-      this.#around.log.warn({}, 'the URL of the check has a "#", and what follows it is not sent: write %23 to send it')
+      this.#context.log.warn(
+        {},
+        'the URL of the check has a "#", and what follows it is not sent: write %23 to send it',
+      )
     }
     if (this.#override === undefined) this.#startChecker()
-    this.#watchTime()
+    this.#updateCriticalTimer()
   }
 
   #startChecker(): void {
     const { check } = this.#service
     if (check === undefined) return
     const initialStatus = this.#health === 'critical' ? 'critical' : 'passing'
-    this.#checker = new Checker({ ...check, initialStatus }, this.#around.checkGate, (result) => this.tell(result))
+    this.#checker = new Checker({ ...check, initialStatus }, this.#context.checkGate, (result) =>
+      this.reportHealth(result),
+    )
   }
 
   #update(): void {
     if (this.#closed || this.#isTakingOver) return
     const status = this.#drainReason === undefined ? (this.#override?.status ?? this.#health) : 'draining'
-    if (this.#health !== 'critical') this.#outOfTime = false
-    // Also while it drains, and its status stays the same.
-    this.#watchTime()
-    if (status !== this.#status) this.#since = nowText()
+    if (this.#health !== 'critical') this.#criticalTooLong = false
+    // Do this even during a drain, when the published status does not change.
+    this.#updateCriticalTimer()
+    if (status !== this.#status) this.#since = nowTimestamp()
     this.#status = status
-    this.#tellStore()
+    this.#publish()
   }
 
-  /** Counts the time for which the instance may stay critical. */
-  #watchTime(): void {
+  /** Starts or clears the timer that deregisters an instance after `deregisterAfter` of being critical. */
+  #updateCriticalTimer(): void {
     const afterMs = this.#service.check?.deregisterAfterMs
     if (this.#health !== 'critical' || afterMs === undefined) {
       clearTimeout(this.#timer)
       this.#timer = undefined
-    } else if (!this.#outOfTime)
+    } else if (!this.#criticalTooLong)
       this.#timer ??= setTimeout(() => {
         this.#timer = undefined
-        this.#outOfTime = true
-        this.#around.log.warn({}, `${describeInstance(this.#instance)} was critical for too long: removing it`)
-        this.#tellStore()
+        this.#criticalTooLong = true
+        this.#context.log.warn({}, `${describeInstance(this.#instance)} was critical for too long: removing it`)
+        this.#publish()
       }, afterMs)
   }
 
-  /** Not before the store has said whether the instance is drained: it would get traffic for a moment after each restart. */
-  #tellStore(): void {
-    if (this.#looking !== undefined || !this.#storedDrain.isKnown) return
-    if (this.#mayBeListed && this.#told === undefined && this.#status === 'critical' && !this.#diagnosis) return
+  /**
+   * Passes the state to the registration, but only once the stored drain has been read. Otherwise a drained instance would briefly get
+   * traffic after each restart.
+   */
+  #publish(): void {
+    if (this.#initialCheck !== undefined || !this.#storedDrain.isKnown) return
+    if (this.#mayBeListed && this.#published === undefined && this.#status === 'critical' && !this.#diagnosis) return
     const { exposedPort } = this.#service
-    const shown: ServiceInstance = { ...this.#instance, status: this.#status, since: this.#since, ...this.#why() }
-    const wanted = this.#outOfTime ? undefined : shown
-    const text = JSON.stringify([wanted, exposedPort])
-    if (text === this.#told) return
-    this.#told = text
-    this.#registration.want(wanted, exposedPort)
-    this.#around.onStatus?.()
+    const instance: ServiceInstance = {
+      ...this.#instance,
+      status: this.#status,
+      since: this.#since,
+      ...this.#statusReason(),
+    }
+    const desired = this.#criticalTooLong ? undefined : instance
+    const text = JSON.stringify([desired, exposedPort])
+    if (text === this.#published) return
+    this.#published = text
+    this.#registration.setDesired(desired, exposedPort)
+    this.#context.onStatus?.()
   }
 
   get #drainReason(): string | undefined {
     return this.#storedDrain.reason ?? (this.#drained ? LOCAL_DRAIN : undefined)
   }
 
-  #why(): Pick<ServiceInstance, 'reason' | 'check'> {
+  #statusReason(): Pick<ServiceInstance, 'reason' | 'check'> {
     if (this.#drainReason !== undefined) return { reason: this.#drainReason }
     if (this.#override !== undefined) return this.#override
     if (this.#status === 'passing' || this.#diagnosis === undefined) return {}
@@ -346,11 +365,11 @@ export class Announcement {
   }
 }
 
-function isSamePlace({ instance: one }: Service, { instance: other }: Service): boolean {
+function isSameAddress({ instance: one }: Service, { instance: other }: Service): boolean {
   return one.host === other.host && one.port === other.port
 }
 
-/** Now, to the second. */
-function nowText(): string {
+/** The current time in RFC 3339 format, in whole seconds. */
+function nowTimestamp(): string {
   return new Date().toISOString().replace(/\.\d+Z$/, 'Z')
 }

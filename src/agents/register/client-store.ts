@@ -1,8 +1,7 @@
 /**
- * A store of keys over the client.
+ * Implements `KeyStore` on top of the client library.
  *
- * Owns: which answers of the API are outcomes here, and how long a request may take. Leaves to others: connections, fail-over
- * (the client), what to do about failures (registration).
+ * It sets request timeouts and turns expected API errors into return values. `registration.ts` handles all other failures.
  */
 
 import { ErrorCode } from '../../api.ts'
@@ -13,26 +12,26 @@ import type { CallOptions } from '../../client/keys/key-options.ts'
 import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { KeyStore, StoredKey } from './ports.ts'
 
-/** What is asked of a client. */
+/** The client methods that the store needs. */
 export type KeysClient = Pick<
   Keys,
   'get' | 'set' | 'add' | 'setDir' | 'updateDir' | 'refresh' | 'cad' | 'delete' | 'list'
 > &
   Partial<Pick<Keys, 'renew' | 'txn'>>
 
-/** Requests for one call, fail-over included; whoever calls tries again for ever. */
+/** Attempts for one call, including failovers. The caller retries indefinitely on top of that. */
 const ATTEMPTS_MAX = 3
 const TIMEOUT_MS_MIN = 1_000
 const TIMEOUT_MS_MAX = 5_000
 
-/** How long one request may take, so that several fit between two heartbeats. Milliseconds. */
+/** The timeout for one request, short enough for several to fit between two heartbeats. */
 export function requestTimeoutMs(refreshMs: number): number {
   return Math.round(Math.min(TIMEOUT_MS_MAX, Math.max(TIMEOUT_MS_MIN, refreshMs / 2)))
 }
 
 /** @param timeoutMs for one request */
 export function clientStore(client: KeysClient, timeoutMs: number | (() => number)): KeyStore {
-  const call = (signal: AbortSignal): CallOptions => ({
+  const callOptions = (signal: AbortSignal): CallOptions => ({
     signal,
     timeoutMs: typeof timeoutMs === 'number' ? timeoutMs : timeoutMs(),
     attemptsMax: ATTEMPTS_MAX,
@@ -40,7 +39,7 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
 
   async function read(path: string, signal: AbortSignal): Promise<StoredKey | undefined> {
     try {
-      const { node } = await client.get(path, { ...call(signal), quorum: true })
+      const { node } = await client.get(path, { ...callOptions(signal), quorum: true })
       const key = { value: node.value ?? '', directory: node.dir === true, permanent: node.ttl === undefined }
       return node.ttl === undefined ? key : { ...key, renewal: { index: node.modifiedIndex ?? 0, ttl: node.ttl } }
     } catch (error) {
@@ -54,29 +53,31 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
 
   return {
     read,
-    ...(renew && { renew: async (paths, ttl, signal) => (await renew(paths, { ...call(signal), ttl })).checksums }),
-    ...(txn && { createAll: (keys, ttl, signal) => createAll(keys, ttl, (all) => txn(all, call(signal))) }),
+    ...(renew && {
+      renew: async (paths, ttl, signal) => (await renew(paths, { ...callOptions(signal), ttl })).checksums,
+    }),
+    ...(txn && { createAll: (keys, ttl, signal) => createAll(keys, ttl, (all) => txn(all, callOptions(signal))) }),
     async write(path, value, ttl, signal) {
-      await client.set(path, value, { ...call(signal), ttl, brief: true })
+      await client.set(path, value, { ...callOptions(signal), ttl, brief: true })
     },
     async add(path, value, signal) {
       try {
-        await client.add(path, value, { ...call(signal), brief: true })
+        await client.add(path, value, { ...callOptions(signal), brief: true })
       } catch (error) {
         if (!isApiError(error, ErrorCode.keyExists)) throw error
       }
     },
     async makeDirectory(path, ttl, signal) {
       try {
-        await client.setDir(path, { ...call(signal), ttl })
+        await client.setDir(path, { ...callOptions(signal), ttl })
       } catch (error) {
         if (!isApiError(error, ErrorCode.notFile)) throw error
-        await client.updateDir(path, { ...call(signal), ttl })
+        await client.updateDir(path, { ...callOptions(signal), ttl })
       }
     },
     async refresh(path, ttl, signal) {
       try {
-        const { node, prevNode } = await client.refresh(path, { ...call(signal), ttl })
+        const { node, prevNode } = await client.refresh(path, { ...callOptions(signal), ttl })
         const [value, directory] = [node.value ?? '', node.dir === true]
         const permanent = prevNode !== undefined && prevNode.ttl === undefined
         return { value, directory, permanent, isEmptied: !directory && value === '' && (prevNode?.value ?? '') !== '' }
@@ -87,7 +88,7 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
     },
     async removeIf(path, value, signal) {
       try {
-        await client.cad(path, { ...call(signal), prevValue: value })
+        await client.cad(path, { ...callOptions(signal), prevValue: value })
         return 'removed'
       } catch (error) {
         if (isNotFoundError(error)) return 'gone'
@@ -97,25 +98,25 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
     },
     async remove(path, signal) {
       try {
-        await client.delete(path, call(signal))
+        await client.delete(path, callOptions(signal))
       } catch (error) {
         if (!isNotFoundError(error)) throw error
       }
     },
     async removeDirectory(path, signal) {
       try {
-        await client.delete(path, { ...call(signal), recursive: true })
+        await client.delete(path, { ...callOptions(signal), recursive: true })
       } catch (error) {
         if (!isNotFoundError(error)) throw error
       }
     },
     async claim(path, value, ttl, signal) {
       try {
-        await client.add(path, value, { ...call(signal), ttl, brief: true })
+        await client.add(path, value, { ...callOptions(signal), ttl, brief: true })
         return true
       } catch (error) {
         if (!isApiError(error, ErrorCode.keyExists)) throw error
-        // What is there may be our own, from a request whose answer was lost.
+        // The existing value may be our own, from a request whose response was lost.
         return (await read(path, signal))?.value === value
       }
     },

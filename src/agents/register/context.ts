@@ -1,4 +1,4 @@
-/** The store, the settings and the bounds that all instances of one agent use. Types only. */
+/** The store, settings and concurrency limits that all instances of one agent share. Types only. */
 
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import type { AgentLog } from '../log.ts'
@@ -8,23 +8,23 @@ import type { OutageLog } from './outage-log.ts'
 import type { KeyStore } from './ports.ts'
 import type { Semaphore } from './semaphore.ts'
 
-/** What announcements of one agent share. */
+/** The state shared by all announcements of one agent. */
 export interface AgentContext {
   readonly store: KeyStore
   readonly settings: RegistrationSettings
-  /** Requests to the store at a time. */
+  /** Limits concurrent requests to the store. */
   readonly storeGate: Semaphore
   readonly heartbeat: Heartbeat
   readonly outages: OutageLog
-  /** Checks at a time. */
+  /** Limits concurrent health checks. */
   readonly checkGate: Semaphore
   readonly log: AgentLog
   /** Called when an instance has a new status, before the store has it. */
   readonly onStatus?: () => void
-  /** Missing: a drain in the store is read at the start, and not followed. */
+  /** If omitted, a drain in the store is read once at startup and not watched. */
   readonly drains?: DrainWatch | undefined
-  /** Nothing is registered before its check has looked once. */
-  readonly looksFirst?: boolean
-  /** What an earlier agent left as well stays so until a check says otherwise. */
+  /** Do not register an instance until its first health check has finished. */
+  readonly checksFirst?: boolean
+  /** An instance that a previous agent left registered as healthy stays healthy until a check fails. */
   readonly takesOver?: boolean
 }

@@ -1,47 +1,47 @@
 /**
- * Asking the agents of this machine.
+ * The client for the control sockets of the agents on this machine.
  *
- * Owns: finding their sockets, removing those of the dead, finding the one agent that has an instance.
+ * It lists the sockets, removes those of dead agents, and finds the agent that has a given instance.
  */
 import { readdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Client } from 'undici'
 import { RegisterError } from '../../catalog/errors.ts'
-import { type AgentReport, checkPrivate, DRAIN_WAIT_MS, SOCKET_NAME } from './control.ts'
+import { type AgentReport, DRAIN_WAIT_MS, requirePrivateFolder, SOCKET_NAME } from './control.ts'
 
-/** Longer than an agent lets anybody wait. Milliseconds. */
-const ANSWER_MS_MAX = DRAIN_WAIT_MS + 2_000
-/** Agents of one machine that are asked. */
+/** Longer than the longest time that an agent takes to respond. */
+const RESPONSE_TIMEOUT_MS = DRAIN_WAIT_MS + 2_000
+/** The most agents that are queried on one machine. */
 const AGENTS_MAX = 1_000
 
-/** What an agent answered. */
-export interface AgentAnswer {
+/** The response of an agent. */
+export interface AgentResponse {
   readonly status: number
   readonly body: { readonly message?: string; readonly [field: string]: unknown }
 }
 
 /**
- * What all agents of this user say of themselves.
- * @param onSilent Gets the socket of each agent that is alive and does not answer.
- * @throws RegisterError `MUSTER_REGISTER_NO_AGENT` when another user could pose as an agent there.
+ * Fetches the status reports of all agents of this user.
+ * @param onUnresponsive Called with the socket path of each agent that is alive but does not respond.
+ * @throws RegisterError `MUSTER_REGISTER_NO_AGENT` if another user could pose as an agent in the folder.
  */
-export async function reportsOf(
+export async function fetchAgentReports(
   folder: string,
-  onSilent: (path: string) => void = () => {},
+  onUnresponsive: (path: string) => void = () => {},
 ): Promise<readonly { readonly path: string; readonly report: AgentReport }[]> {
   const names = await readdir(folder).catch(() => [] as string[])
   const paths = names.filter((name) => SOCKET_NAME.test(name)).slice(0, AGENTS_MAX)
-  if (paths.length > 0) await checkPrivate(folder)
+  if (paths.length > 0) await requirePrivateFolder(folder)
   const reports = await Promise.all(
     paths.map(async (name) => {
       const path = join(folder, name)
-      const answer = await ask(path, 'GET', '/status').catch((error: NodeJS.ErrnoException) => error)
-      if (!(answer instanceof Error) && answer.status === 200)
-        return [{ path, report: answer.body as unknown as AgentReport }]
-      // Nobody listens there any more: the agent was killed, or has just ended.
-      if (answer instanceof Error && (answer.code === 'ECONNREFUSED' || answer.code === 'ENOENT'))
+      const response = await sendRequest(path, 'GET', '/status').catch((error: NodeJS.ErrnoException) => error)
+      if (!(response instanceof Error) && response.status === 200)
+        return [{ path, report: response.body as unknown as AgentReport }]
+      // The socket has no listener: the agent was killed, or has just exited.
+      if (response instanceof Error && (response.code === 'ECONNREFUSED' || response.code === 'ENOENT'))
         await unlink(path).catch(() => {})
-      else onSilent(path)
+      else onUnresponsive(path)
       return []
     }),
   )
@@ -49,17 +49,17 @@ export async function reportsOf(
 }
 
 /**
- * Tells the one agent that has an instance to drain it, or to take that back.
- * @param id undefined: the only instance of that name there is.
- * @throws RegisterError `MUSTER_REGISTER_NO_AGENT` when none has it, or several.
+ * Drains or undrains an instance through the agent that has it.
+ * @param id May be undefined if the service has only one instance.
+ * @throws RegisterError `MUSTER_REGISTER_NO_AGENT` unless exactly one instance matches.
  */
-export async function drainAt(
+export async function drainViaAgent(
   folder: string,
   name: string,
   id: string | undefined,
   drained: boolean,
-): Promise<AgentAnswer> {
-  const found = (await reportsOf(folder)).flatMap(({ path, report }) =>
+): Promise<AgentResponse> {
+  const found = (await fetchAgentReports(folder)).flatMap(({ path, report }) =>
     report.instances
       .filter(
         (each) => each.name === name && (id === undefined || each.id === id || `${each.host}:${each.port}` === id),
@@ -77,21 +77,28 @@ export async function drainAt(
     throw new RegisterError('MUSTER_REGISTER_NO_AGENT', why)
   }
   const query = new URLSearchParams({ name, id: only.id })
-  return ask(only.path, 'POST', `/${drained ? 'drain' : 'undrain'}?${query}`)
+  return sendRequest(only.path, 'POST', `/${drained ? 'drain' : 'undrain'}?${query}`)
 }
 
-/** Tells all agents to compare with the store; how many there are. @param onSilent As for `reportsOf`. */
-export async function resyncAll(folder: string, onSilent?: (path: string) => void): Promise<number> {
-  const agents = await reportsOf(folder, onSilent)
-  await Promise.all(agents.map(({ path }) => ask(path, 'POST', '/resync')))
+/**
+ * Makes all agents compare their keys with the store. Returns the number of agents.
+ * @param onUnresponsive See `fetchAgentReports`.
+ */
+export async function resyncAll(folder: string, onUnresponsive?: (path: string) => void): Promise<number> {
+  const agents = await fetchAgentReports(folder, onUnresponsive)
+  await Promise.all(agents.map(({ path }) => sendRequest(path, 'POST', '/resync')))
   return agents.length
 }
 
-async function ask(socketPath: string, method: 'GET' | 'POST', path: string): Promise<AgentAnswer> {
-  const client = new Client('http://agent', { socketPath, headersTimeout: ANSWER_MS_MAX, bodyTimeout: ANSWER_MS_MAX })
+async function sendRequest(socketPath: string, method: 'GET' | 'POST', path: string): Promise<AgentResponse> {
+  const client = new Client('http://agent', {
+    socketPath,
+    headersTimeout: RESPONSE_TIMEOUT_MS,
+    bodyTimeout: RESPONSE_TIMEOUT_MS,
+  })
   try {
     const { statusCode, body } = await client.request({ method, path })
-    return { status: statusCode, body: (await body.json()) as AgentAnswer['body'] }
+    return { status: statusCode, body: (await body.json()) as AgentResponse['body'] }
   } finally {
     await client.close()
   }

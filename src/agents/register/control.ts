@@ -1,10 +1,9 @@
 /**
- * The agent's ear: a socket of this machine through which it is told to drain, to compare, and asked what it knows.
+ * The control socket of a running agent. It serves status, drain, undrain, resync and hold requests over HTTP on a Unix socket that only
+ * this user can reach. `control-client.ts` is the client.
  *
- * Owns: the socket file, its folder's safety, the requests. Leaves to others: asking (`control-client.ts`), the work (agent).
- *
- * A socket and not a key in the store: it works while the store is away, needs no rights on anybody's keys, and can say when
- * the work is done. Only this user can reach it.
+ * Unlike a key in the store, a socket works while the store is unreachable, needs no permissions on keys, and can report when the work is
+ * done.
  */
 import { chmod, lstat, mkdir, unlink } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
@@ -14,21 +13,21 @@ import { RegisterError } from '../../catalog/errors.ts'
 import type { AgentLog } from '../log.ts'
 import type { Agent } from './agent.ts'
 
-/** Whoever asks for a drain is told after so long that it is not in the store yet. Milliseconds. */
+/** If a drain has not reached the store after this time, the agent responds that it is still pending. */
 export const DRAIN_WAIT_MS = 5_000
 const CONNECTIONS_MAX = 16
 
-/** What an agent says of itself. */
+/** The response to `GET /status`. */
 export interface AgentReport {
   readonly pid: number
   readonly instances: Agent['status']
 }
 
-/** Name of an agent's socket in the folder; other names there are none of ours. */
+/** The file name of an agent's socket. Other files in the folder are ignored. */
 export const SOCKET_NAME = /^agent-(\d+)\.sock$/
 
-export class Control {
-  /** As `Supervisor.hold`, for a supervisor that runs below this agent. */
+export class ControlServer {
+  /** Handles `POST /hold`. Set to `Supervisor.hold` if a supervisor runs under this agent. */
   hold: ((release: AbortSignal) => Promise<void>) | undefined
   readonly #agent: Agent
   readonly #path: string
@@ -39,30 +38,30 @@ export class Control {
     this.#agent = agent
     this.#path = path
     this.#waitMs = waitMs
-    this.#server = createServer((request, response) => void this.#answer(request, response))
+    this.#server = createServer((request, response) => void this.#handleRequest(request, response))
     this.#server.maxConnections = CONNECTIONS_MAX
   }
 
   /**
-   * Listens in a folder that is this user's alone, which is made when missing; undefined, with a line in the log, when it cannot
-   * be had: an agent without control still registers.
+   * Listens in a folder that only this user can write to, and creates the folder if needed. On failure it logs a warning and returns
+   * undefined, because an agent can register services without a control socket.
    */
   static async open(
     folder: string,
     agent: Agent,
     log: AgentLog,
     waitMs: number = DRAIN_WAIT_MS,
-  ): Promise<Control | undefined> {
+  ): Promise<ControlServer | undefined> {
     const path = resolve(folder, `agent-${process.pid}.sock`)
     try {
       await mkdir(folder, { recursive: true, mode: 0o700 })
-      await checkPrivate(folder)
-      // Of a process that had our number before us.
+      await requirePrivateFolder(folder)
+      // Remove a stale socket of an earlier process with the same pid.
       await unlink(path).catch(() => {})
-      const control = new Control(agent, path, waitMs)
-      // The listener stays: a later error is a connection that could not be accepted, and must not end the process.
+      const control = new ControlServer(agent, path, waitMs)
+      // The error listener stays attached. A later error is a failed accept, which must not crash the process.
       await new Promise<void>((done, failed) => control.#server.on('error', failed).listen(path, done))
-      // Whatever the umask is: others may be able to enter the folder.
+      // Do not rely on the umask, because other users may be able to enter the folder.
       await chmod(path, 0o600).catch((error: unknown) => control.close().then(() => Promise.reject(error)))
       return control
     } catch (error) {
@@ -71,18 +70,18 @@ export class Control {
     }
   }
 
-  /** Stops listening; the socket file goes too. */
+  /** Stops listening and removes the socket file. */
   async close(): Promise<void> {
     this.#server.closeAllConnections()
     await new Promise<void>((done) => this.#server.close(() => done()))
   }
 
-  /** Where it listens. */
+  /** The path of the socket. */
   get path(): string {
     return this.#path
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     request.resume()
     try {
       const url = new URL(request.url ?? '/', 'http://agent')
@@ -117,10 +116,10 @@ export class Control {
   }
 
   async #drain(response: ServerResponse, name: string, id: string | undefined, drained: boolean): Promise<void> {
-    const late = Promise.withResolvers<undefined>()
-    const timer = setTimeout(() => late.resolve(undefined), this.#waitMs)
+    const timeout = Promise.withResolvers<undefined>()
+    const timer = setTimeout(() => timeout.resolve(undefined), this.#waitMs)
     try {
-      const status = await Promise.race([this.#agent.drain(name, id, drained), late.promise])
+      const status = await Promise.race([this.#agent.drain(name, id, drained), timeout.promise])
       if (status !== undefined) return send(response, 200, status)
       send(response, 202, { message: 'the store is unreachable: the change will be written as soon as it answers' })
     } finally {
@@ -129,10 +128,10 @@ export class Control {
   }
 }
 
-/** @throws RegisterError `MUSTER_REGISTER_NO_AGENT` when others could put something in its place. */
-export async function checkPrivate(folder: string): Promise<void> {
-  const seen = await lstat(folder)
-  if (seen.isDirectory() && seen.uid === process.getuid?.() && (seen.mode & 0o022) === 0) return
+/** @throws RegisterError `MUSTER_REGISTER_NO_AGENT` unless the folder is a directory that only this user can write to. */
+export async function requirePrivateFolder(folder: string): Promise<void> {
+  const stats = await lstat(folder)
+  if (stats.isDirectory() && stats.uid === process.getuid?.() && (stats.mode & 0o022) === 0) return
   throw new RegisterError('MUSTER_REGISTER_NO_AGENT', `"${folder}" must be a folder that only this user can write to`)
 }
 

@@ -1,8 +1,7 @@
 /**
- * Follows the drains of all services of one agent.
+ * Watches the drain directories of all services of one agent, with a single event stream.
  *
- * Owns: one stream for all their directories, and reading them in turn where the servers have no such streams. Leaves to others: what a
- * change means (`stored-drain.ts`), fail-over and lost events (the client).
+ * If the servers do not support streams, it polls the directories one by one. `stored-drain.ts` interprets the changes.
  */
 import { ClientError } from '../../client/errors.ts'
 import type { FollowTogetherOptions, View } from '../../client/watch/follow.ts'
@@ -11,20 +10,20 @@ import { pause } from '../../platform/backoff.ts'
 import { isRefusal } from './outage-log.ts'
 import type { KeyStore } from './ports.ts'
 
-/** Services that come and go within this time begin one new stream. Milliseconds. */
-const TOGETHER_MS = 250
-/** A directory that may not be read is tried again after this time. Milliseconds. */
-const REFUSED_MS = 60_000
-/** Drains of one service that are looked at in a reading. */
+/** Services added within this time cause only one restart of the stream. */
+const RESTART_DELAY_MS = 250
+/** A directory that could not be read for lack of permission is retried after this time. */
+const REFUSED_RETRY_MS = 60_000
+/** The most drain keys of one service that a poll reads. */
 const DRAINS_MAX = 100_000
 
-/** As `followTogether` of the client. */
+/** The signature of the client's `followTogether`. */
 export type FollowDirectories = (
   paths: readonly string[],
   options: FollowTogetherOptions,
 ) => AsyncIterable<ReadonlyMap<string, View>>
 
-/** @param values What stands under a path of the directory, as far as the watch knows. */
+/** @param values Returns the last known value of a key in the directory. */
 type DrainListener = (values: (path: string) => string | undefined) => void
 
 export class DrainWatch {
@@ -32,17 +31,17 @@ export class DrainWatch {
   readonly #store: KeyStore
   readonly #pollMs: number
   readonly #listeners = new Map<string, Set<DrainListener>>()
-  #over: AbortController | undefined
+  #abortController: AbortController | undefined
   #timer: NodeJS.Timeout | undefined
 
-  /** @param pollMs Time between readings where there is no stream. */
+  /** @param pollMs The poll interval if the servers do not support streams. */
   constructor(follow: FollowDirectories, store: KeyStore, pollMs: number) {
     this.#follow = follow
     this.#store = store
     this.#pollMs = pollMs
   }
 
-  /** @returns what ends it. With the last listener nothing runs any more. */
+  /** @returns a function that unsubscribes. The watch stops when the last listener has unsubscribed. */
   follow(directory: string, listener: DrainListener): () => void {
     const listeners = this.#listeners.get(directory) ?? new Set()
     if (listeners.size === 0) this.#restartSoon()
@@ -54,17 +53,17 @@ export class DrainWatch {
       if (this.#listeners.size > 0) return
       clearTimeout(this.#timer)
       this.#timer = undefined
-      this.#over?.abort()
+      this.#abortController?.abort()
     }
   }
 
   #restartSoon(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined
-      this.#over?.abort()
-      this.#over = new AbortController()
-      void this.#run([...this.#listeners.keys()], this.#over.signal)
-    }, TOGETHER_MS)
+      this.#abortController?.abort()
+      this.#abortController = new AbortController()
+      void this.#run([...this.#listeners.keys()], this.#abortController.signal)
+    }, RESTART_DELAY_MS)
   }
 
   async #run(directories: readonly string[], signal: AbortSignal): Promise<void> {
@@ -72,7 +71,7 @@ export class DrainWatch {
       try {
         await this.#stream(directories, signal)
       } catch (error) {
-        // The registrations tell of a store that is away.
+        // An unreachable store is logged by the registrations, so it is ignored here.
         if (!(signal.aborted || error instanceof ClientError)) throw error
       }
       await pause(this.#pollMs, signal)
@@ -80,15 +79,15 @@ export class DrainWatch {
   }
 
   async #stream(directories: readonly string[], signal: AbortSignal): Promise<void> {
-    const again = new AbortController()
+    const restart = new AbortController()
     let timer: NodeJS.Timeout | undefined
     const onRefused = (): void => {
-      timer ??= setTimeout(() => again.abort(), REFUSED_MS)
+      timer ??= setTimeout(() => restart.abort(), REFUSED_RETRY_MS)
     }
     try {
-      const options = { quorum: true, signal: AbortSignal.any([signal, again.signal]), onRefused }
+      const options = { quorum: true, signal: AbortSignal.any([signal, restart.signal]), onRefused }
       for await (const views of this.#follow(directories, options)) {
-        for (const [directory, { nodes }] of views) this.#tell(directory, (path) => nodes.get(path)?.value)
+        for (const [directory, { nodes }] of views) this.#notify(directory, (path) => nodes.get(path)?.value)
       }
     } catch (error) {
       if (!(error instanceof NoStreams)) throw error
@@ -101,13 +100,13 @@ export class DrainWatch {
   async #read(directory: string, signal: AbortSignal): Promise<void> {
     try {
       const values = await this.#store.list(directory, DRAINS_MAX, signal)
-      this.#tell(directory, (path) => values.get(path))
+      this.#notify(directory, (path) => values.get(path))
     } catch (error) {
       if (!isRefusal(error)) throw error
     }
   }
 
-  #tell(directory: string, values: Parameters<DrainListener>[0]): void {
+  #notify(directory: string, values: Parameters<DrainListener>[0]): void {
     for (const listener of this.#listeners.get(directory) ?? []) listener(values)
   }
 }

@@ -1,10 +1,10 @@
 /**
- * One request that renews the keys of all instances of an agent.
+ * Renews the keys of all instances of an agent with a single request.
  *
- * Owns: when it is sent, and whether the store takes it. Leaves to others: keys that have expired (`recovery.ts`); a key with another value, and
- * all heartbeats where the store has no such request (each registration).
+ * `recovery.ts` restores keys that have expired. A registration refreshes its own keys if one has an unexpected value, or if the store does
+ * not support bulk renewal.
  *
- * A renewal creates nothing and changes no value, so it need not wait in line with the writes of a registration.
+ * A renewal creates nothing and changes no value, so it need not be serialized with the writes of a registration.
  */
 
 import { addAbortListener } from 'node:events'
@@ -16,30 +16,30 @@ import { backoffMs, exponentialDelayMs, pause } from '../../platform/backoff.ts'
 import type { KeyStore } from './ports.ts'
 import { type Recoverable, recover } from './recovery.ts'
 
-const BACK_OFF_MS_MAX = 5_000
-/** A store that does not take the request is asked again within this time, since it may have been upgraded. */
+const BACKOFF_MS_MAX = 5_000
+/** If the store rejects bulk renewal, it is tried again within this time, since the store may have been upgraded. */
 const PROBE_MS_MAX = 60_000
 
-/** A registration, as the heartbeat sees it. */
+/** The part of a registration that the heartbeat uses. */
 export interface Renewable extends Recoverable {
   /** Whole seconds. */
   readonly ttl: number
-  /** Those that stand in the store, and need renewing. */
+  /** The keys that are in the store and need renewing. */
   readonly aliveKeys: readonly PlacedKey[]
   renewed(): void
-  /** The store could not be asked. The heartbeat tries again. */
+  /** Called when the store was unreachable. The heartbeat will retry. */
   missed(error: ClientError): void
 }
 
 export class Heartbeat {
-  /** False: each registration refreshes its own keys. */
+  /** True while bulk renewal is in use. Otherwise each registration refreshes its own keys. */
   isShared: boolean
-  /** The last request got no answer. */
+  /** The last renewal failed with a retriable error. */
   isFailing = false
   readonly #store: KeyStore
   readonly #refreshMs: number
-  readonly #joined = new Set<Renewable>()
-  #over: AbortController | undefined
+  readonly #registrations = new Set<Renewable>()
+  #abortController: AbortController | undefined
   #hasWorked = false
   #recovery: Promise<void> | undefined
 
@@ -49,17 +49,17 @@ export class Heartbeat {
     this.isShared = store.renew !== undefined
   }
 
-  /** @returns what ends it. With the last registration nothing runs any more. */
+  /** @returns a function that removes the registration. The heartbeat stops when the last one is removed. */
   join(registration: Renewable): () => void {
-    this.#joined.add(registration)
-    if (this.#over === undefined && this.#store.renew !== undefined) {
-      this.#over = new AbortController()
-      void this.#run(this.#over.signal)
+    this.#registrations.add(registration)
+    if (this.#abortController === undefined && this.#store.renew !== undefined) {
+      this.#abortController = new AbortController()
+      void this.#run(this.#abortController.signal)
     }
     return () => {
-      if (!this.#joined.delete(registration) || this.#joined.size > 0) return
-      this.#over?.abort()
-      this.#over = undefined
+      if (!this.#registrations.delete(registration) || this.#registrations.size > 0) return
+      this.#abortController?.abort()
+      this.#abortController = undefined
       this.isFailing = false
     }
   }
@@ -75,8 +75,8 @@ export class Heartbeat {
 
   async #run(signal: AbortSignal): Promise<void> {
     const refreshMs = this.#refreshMs
-    // Agents that begin together do not beat together. Each keeps its moment, or an outage would line them all up.
-    const firstMs = performance.now() + spreadMs(refreshMs)
+    // Jitter spreads out agents that start together. Each then keeps its phase, or an outage would synchronize them all.
+    const firstMs = performance.now() + initialDelayMs(refreshMs)
     let dueMs = firstMs
     for (let failures = 0; ; ) {
       await pause(dueMs - performance.now(), signal)
@@ -85,19 +85,19 @@ export class Heartbeat {
         await this.#renewAll(signal)
         failures = 0
         this.isFailing = false
-        // A timer may run out a little early.
+        // A timer may fire slightly early.
         dueMs = firstMs + refreshMs * (Math.floor((Math.max(dueMs + 1, performance.now()) - firstMs) / refreshMs) + 1)
       } catch (error) {
         if (signal.aborted) return
         if (!(error instanceof ClientError)) throw error
         failures += 1
-        dueMs = performance.now() + this.#failed(error, failures)
+        dueMs = performance.now() + this.#handleFailure(error, failures)
       }
     }
   }
 
   async #renewAll(signal: AbortSignal): Promise<void> {
-    for (const { ttl, keysOf } of this.#requests()) {
+    for (const { ttl, keysOf } of this.#batches()) {
       const paths = [...keysOf.values()].flat().map(({ path }) => path)
       const checksums = (await this.#store.renew?.(paths, ttl, signal))?.values()
       this.#hasWorked = true
@@ -116,9 +116,9 @@ export class Heartbeat {
     }
   }
 
-  /** One, unless there are too many keys for that. */
-  *#requests(): Generator<{ readonly ttl: number; readonly keysOf: ReadonlyMap<Renewable, readonly PlacedKey[]> }> {
-    for (const [ttl, all] of Map.groupBy(this.#joined, (registration) => registration.ttl)) {
+  /** Groups the keys into renewal requests: one for each TTL, or more if there are too many keys. */
+  *#batches(): Generator<{ readonly ttl: number; readonly keysOf: ReadonlyMap<Renewable, readonly PlacedKey[]> }> {
+    for (const [ttl, all] of Map.groupBy(this.#registrations, (registration) => registration.ttl)) {
       let keysOf = new Map<Renewable, readonly PlacedKey[]>()
       let count = 0
       for (const registration of all) {
@@ -136,23 +136,23 @@ export class Heartbeat {
   }
 
   /** @returns the milliseconds until the next attempt. */
-  #failed(error: ClientError, failures: number): number {
-    // A cluster in trouble must not get twenty requests in place of each. But only one that has taken the request is known to have it.
+  #handleFailure(error: ClientError, failures: number): number {
+    // Falling back to a request per key would overload a cluster in trouble. So retry, if bulk renewal has worked before.
     this.isFailing = this.isShared && this.#hasWorked && error.retriable
     if (this.isFailing) {
-      for (const registration of this.#joined) if (registration.aliveKeys.length > 0) registration.missed(error)
-      return backoffMs(failures, Math.min(BACK_OFF_MS_MAX, this.#refreshMs / 2))
+      for (const registration of this.#registrations) if (registration.aliveKeys.length > 0) registration.missed(error)
+      return backoffMs(failures, Math.min(BACKOFF_MS_MAX, this.#refreshMs / 2))
     }
     if (this.isShared) {
       this.isShared = false
-      for (const registration of this.#joined) registration.refreshAlone()
+      for (const registration of this.#registrations) registration.refreshAlone()
     }
     return exponentialDelayMs(failures, PROBE_MS_MAX, this.#refreshMs)
   }
 }
 
-/** The time until a first heartbeat, so that many that begin together are spread over the interval. */
-export function spreadMs(refreshMs: number): number {
+/** A random delay before the first heartbeat, which spreads agents that start together over the interval. */
+export function initialDelayMs(refreshMs: number): number {
   return refreshMs * (0.3 + 0.7 * Math.random())
 }
 

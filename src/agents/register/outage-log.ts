@@ -1,20 +1,20 @@
 /**
- * Whether the store can be asked, and which keys it will not have, said once for all instances of an agent.
+ * Logs store outages and refused keys once for all instances of an agent.
  *
- * Owns: the lines in the log. Hundreds of instances notice an outage within a second, and each would say so.
+ * Hundreds of instances notice an outage within a second, and would otherwise each log it.
  */
 
 import { ApiError } from '../../client/errors.ts'
 import type { AgentLog } from '../log.ts'
 import { OutageLogger } from '../outage.ts'
 
-/** An outage is over when nothing has failed for so long: while one server hangs and others answer, both happen at once. Milliseconds. */
+/** An outage ends after this long without a failure. Failures and successes alternate while one server hangs and others respond. */
 const QUIET_MS = 2_000
-const EXPIRY = 'If the cluster is up, the instances expire after their TTL, unless it has --hold-mass-expiry'
-/** Keys whose refusal is remembered. More: the oldest is forgotten, and may be told again. */
+const EXPIRY_HINT = 'If the cluster is up, the instances expire after their TTL, unless it has --hold-mass-expiry'
+/** The most refused keys remembered. Beyond that the oldest is dropped, and may be logged again. */
 const REFUSALS_MAX = 10_000
 
-/** Whether the store answered, and will answer the same next time: for want of a permission, or because a directory is in the way. */
+/** Whether the store rejected a request and would do so again, as with a missing permission or a directory in the way. */
 export function isRefusal(error: unknown): error is ApiError {
   return error instanceof ApiError && !error.retriable
 }
@@ -27,22 +27,22 @@ export class OutageLog {
 
   constructor(log: AgentLog) {
     this.#log = log
-    this.#outage = new OutageLogger(log, `the store is unreachable: retrying. ${EXPIRY}`)
+    this.#outage = new OutageLogger(log, `the store is unreachable: retrying. ${EXPIRY_HINT}`)
   }
 
-  /** A request failed. A refusal is an answer; which key it is about is told by `keyRefused`. */
+  /** Records a failed request. A refusal proves that the store is reachable, and is logged by `keyRefused`. */
   failed(error: Error): void {
-    if (isRefusal(error)) return this.answered()
+    if (isRefusal(error)) return this.succeeded()
     this.#failedAtMs = performance.now()
     this.#outage.failed(error.message)
   }
 
-  /** A request was answered. */
-  answered(): void {
+  /** Records a response from the store. */
+  succeeded(): void {
     if (performance.now() - this.#failedAtMs >= QUIET_MS) this.#outage.end()
   }
 
-  /** The store will not have a key. */
+  /** Logs, once per key, that the store refuses a key. */
   keyRefused(path: string, error: ApiError): void {
     if (this.#refused.has(path)) return
     for (const oldest of this.#refused) {
@@ -53,13 +53,13 @@ export class OutageLog {
     this.#log.warn(
       { path, reason: error.message },
       error.login === 'refused'
-        ? `the store refuses the login: check the password or token. Retrying. ${EXPIRY}`
+        ? `the store refuses the login: check the password or token. Retrying. ${EXPIRY_HINT}`
         : 'the store refuses this key: continuing with the others, and trying again',
     )
   }
 
-  /** The store has taken a key. */
-  keyGranted(path: string): void {
+  /** Records that the store accepted a key, so that a later refusal is logged again. */
+  keyAccepted(path: string): void {
     this.#refused.delete(path)
   }
 }

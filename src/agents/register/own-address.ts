@@ -1,25 +1,23 @@
 /**
- * The address of this machine that is registered where none is given.
- *
- * Owns: the choice: the first one, or the one of an interface or in a subnet.
+ * Picks the local IP address to register if the user gave none: the first one, or one on a given interface or subnet.
  */
 import type { BlockList } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { RegisterError } from '../../catalog/errors.ts'
 import { parseSubnet } from '../../platform/subnet.ts'
 
-const LOOK_MS = 1_000
+const POLL_INTERVAL_MS = 1_000
 
-/** Where to look. With both, the address has to fit both. */
-export interface AddressChoice {
-  /** As `eth1`. */
+/** Restricts the candidate addresses. If both fields are set, an address must match both. */
+export interface AddressFilter {
+  /** For example `eth1`. */
   readonly interface?: string | undefined
-  /** As `10.1.0.0/16`. */
+  /** For example `10.1.0.0/16`. */
   readonly subnet?: string | undefined
 }
 
 interface OwnAddress {
-  /** Of the interface. */
+  /** The name of the network interface. */
   readonly name: string
   readonly address: string
   readonly family: string
@@ -27,39 +25,42 @@ interface OwnAddress {
 }
 
 /**
- * IPv4 before IPv6. Without a choice it is the first address that is not loopback, and loopback where there is no other.
+ * Returns the address to register, preferring IPv4. Without a filter it is the first non-loopback address, or loopback if there is no
+ * other.
  *
- * @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` when no address fits the choice.
+ * @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` if no address matches the filter.
  */
-export function ownAddress(choice: AddressChoice = {}): string {
-  const addresses = chosen(choice)
+export function ownAddress(filter: AddressFilter = {}): string {
+  const addresses = matchingAddresses(filter)
   const found = addresses.find(({ family }) => family === 'IPv4') ?? addresses[0]
-  if (found !== undefined || !isChosen(choice)) return found?.address ?? '127.0.0.1'
-  const where = [choice.interface && `on "${choice.interface}"`, choice.subnet && `in ${choice.subnet}`]
+  if (found !== undefined || !hasAddressFilter(filter)) return found?.address ?? '127.0.0.1'
+  const where = [filter.interface && `on "${filter.interface}"`, filter.subnet && `in ${filter.subnet}`]
   const known = allAddresses().map(({ name, address }) => `${address} on ${name}`)
-  throw wrong(`this machine has no address ${where.filter(Boolean).join(' ')}: it has ${known.join(', ') || 'none'}`)
+  throw badSettingsError(
+    `this machine has no address ${where.filter(Boolean).join(' ')}: it has ${known.join(', ') || 'none'}`,
+  )
 }
 
-/** The IPv6 address beside it, on the same interface; empty: there is none. */
-export function ownAddress6(choice: AddressChoice = {}): string {
-  const own = ownAddress(choice)
-  const { name } = chosen(choice).find(({ address }) => address === own) ?? {}
+/** The IPv6 address on the same interface as `ownAddress`. Empty if there is none. */
+export function ownAddress6(filter: AddressFilter = {}): string {
+  const own = ownAddress(filter)
+  const { name } = matchingAddresses(filter).find(({ address }) => address === own) ?? {}
   return allAddresses().find((each) => each.name === name && each.family === 'IPv6')?.address ?? ''
 }
 
-export function isChosen(choice: AddressChoice): boolean {
-  return choice.interface !== undefined || choice.subnet !== undefined
+export function hasAddressFilter(filter: AddressFilter): boolean {
+  return filter.interface !== undefined || filter.subnet !== undefined
 }
 
-function chosen(choice: AddressChoice): readonly OwnAddress[] {
-  if (!isChosen(choice)) return allAddresses().filter(({ internal }) => !internal)
-  const subnet = choice.subnet === undefined ? undefined : subnetOf(choice.subnet)
+function matchingAddresses(filter: AddressFilter): readonly OwnAddress[] {
+  if (!hasAddressFilter(filter)) return allAddresses().filter(({ internal }) => !internal)
+  const subnet = filter.subnet === undefined ? undefined : subnetOf(filter.subnet)
   return allAddresses()
-    .filter(({ name }) => name === (choice.interface ?? name))
+    .filter(({ name }) => name === (filter.interface ?? name))
     .filter(({ address, family }) => subnet?.check(address, family === 'IPv4' ? 'ipv4' : 'ipv6') ?? true)
 }
 
-/** Link-local ones are left out: no other network reaches them. */
+/** All local addresses except link-local ones, which are unreachable from other networks. */
 function allAddresses(): readonly OwnAddress[] {
   return Object.entries(networkInterfaces())
     .flatMap(([name, list]) => (list ?? []).map((each) => ({ ...each, name })))
@@ -68,21 +69,22 @@ function allAddresses(): readonly OwnAddress[] {
 
 function subnetOf(text: string): BlockList {
   const subnet = parseSubnet(text)
-  if (subnet === undefined) throw wrong(`"${text}" is not a subnet: expected ADDRESS/BITS, as in 10.1.0.0/16`)
+  if (subnet === undefined)
+    throw badSettingsError(`"${text}" is not a subnet: expected ADDRESS/BITS, as in 10.1.0.0/16`)
   return subnet
 }
 
-function wrong(message: string): RegisterError {
+function badSettingsError(message: string): RegisterError {
   return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', message)
 }
 
-/** Where to move from an address. Undefined: the machine still has that one, or nothing better. */
-export function nextAddress(present: string, choice: AddressChoice): string | undefined {
-  const addresses = chosen(choice)
-  return addresses.length === 0 || addresses.some(({ address }) => address === present) ? undefined : ownAddress(choice)
+/** Returns a replacement for `current`. Undefined if the machine still has that address, or has no other that matches. */
+export function nextAddress(current: string, filter: AddressFilter): string | undefined {
+  const addresses = matchingAddresses(filter)
+  return addresses.length === 0 || addresses.some(({ address }) => address === current) ? undefined : ownAddress(filter)
 }
 
-/** Calls back when the addresses of this machine may have changed, since no event tells. Returns what ends that. */
+/** Polls the machine's addresses, since there is no event, and calls back if they may have changed. Returns a function that stops polling. */
 export function watchAddresses(onChange: () => void): () => void {
   let known = ''
   const timer = setInterval(() => {
@@ -91,8 +93,8 @@ export function watchAddresses(onChange: () => void): () => void {
       if (now !== known) onChange()
       known = now
     } catch {
-      // Without a free descriptor the system does not tell. The addresses stay until the next look.
+      // The call fails without a free file descriptor. Keep the known addresses until the next poll.
     }
-  }, LOOK_MS).unref()
+  }, POLL_INTERVAL_MS).unref()
   return () => clearInterval(timer)
 }

@@ -9,7 +9,7 @@ import type { RegistrationSettings } from '../../catalog/settings.ts'
 import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import { describeInstance, type Service } from './service.ts'
 
-/** Nothing is written unless all of them can be. Running it again changes them in place. @throws RegisterError; ClientError. */
+/** Validates all services before it writes any. A second call updates them in place. @throws RegisterError; ClientError. */
 export async function registerPermanently(
   client: Keys,
   services: readonly Service[],
@@ -17,7 +17,9 @@ export async function registerPermanently(
 ): Promise<void> {
   const keys = services.flatMap(({ instance }) => keysFor(instance, settings))
   if (services.some(({ check }) => check !== undefined))
-    throw wrong('nothing would run the check of a permanent registration: leave out the check or --permanent')
+    throw badSettingsError(
+      'nothing would run the check of a permanent registration: leave out the check or --permanent',
+    )
   for (const [name, own] of Map.groupBy(services, ({ instance }) => instance.name)) {
     const ids = new Set(own.map(({ instance }) => instance.id))
     for (const found of await allInstances(client, name, settings)) if (ids.has(found.id)) requireNoAgent(found)
@@ -25,7 +27,7 @@ export async function registerPermanently(
   for (const { path, value } of keys) await client.set(path, value)
 }
 
-/** Also removes the record of a crash. @throws RegisterError; ClientError. */
+/** Removes a permanent registration or a crash record. @throws RegisterError; ClientError. */
 export async function deregister(
   client: Keys,
   instance: ServiceInstance,
@@ -53,17 +55,19 @@ function keysFor(instance: ServiceInstance, settings: RegistrationSettings): Ret
   const keys = keysOf(instance, settings.layouts, { ...settings, exposedPort: instance.port })
   const isFindable = settings.layouts.some((layout) => layout === 'registrator' || layout === 'json')
   if (isFindable && keys.every(({ kind }) => kind === 'own')) return keys
-  throw wrong('a permanent registration needs the layout registrator or json, and may add only those of SkyDNS')
+  throw badSettingsError(
+    'a permanent registration needs the layout registrator or json, and may add only those of SkyDNS',
+  )
 }
 
-/** Only agents write a TTL into the record. */
+/** Throws if an agent maintains the instance. Only agents write a TTL into the record. */
 function requireNoAgent(instance: ServiceInstance): void {
   if (instance.ttl === 0 || isCrashed(instance)) return
-  throw wrong(
+  throw badSettingsError(
     `an agent registers ${describeInstance(instance)}, and would write it again: stop that agent, or use muster drain`,
   )
 }
 
-function wrong(message: string): RegisterError {
+function badSettingsError(message: string): RegisterError {
   return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', message)
 }

@@ -1,68 +1,68 @@
 /**
- * What registering needs from outside: a store of keys, and how an instance stands with it.
+ * The store interface that registration depends on, and the states of a registration.
  *
- * Owns: the interface. `client-store.ts` gives the store over the client; tests give one that fails as they please.
+ * `client-store.ts` implements it with the client. Tests use a fake that injects failures.
  */
 
 import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 
 /**
- * - `away`: the last attempt to reach the store failed, and what is known is from before.
- * - `refused`: the store answers, and will not have one of the keys.
- * - `yielded`: a later registration stands under the same id; nothing is written until it is gone.
+ * - `away`: the last attempt to reach the store failed, so the known state may be out of date.
+ * - `refused`: the store responds, but refuses one of the keys.
+ * - `yielded`: a later registration has the same id. Nothing is written until it is gone.
  */
 export type StoreState = 'pending' | 'registered' | 'away' | 'refused' | 'yielded' | 'closed'
 
-/** A key as read. */
+/** A key as read from the store. */
 export interface StoredKey {
   /** Empty for a directory. */
   readonly value: string
   readonly directory: boolean
-  /** It has no TTL, or had none before a heartbeat gave it one: somebody wrote it by hand, for agents give TTLs. */
+  /** The key has no TTL, or had none before this refresh. Agents always set a TTL, so it was written by hand. */
   readonly permanent: boolean
-  /** Of a key with a TTL, where it was read: the index of its last write or renewal, and the seconds that it has left. */
+  /** Set by `read` for a key with a TTL: the index of its last write or renewal, and its remaining seconds. */
   readonly renewal?: { readonly index: number; readonly ttl: number }
 }
 
-/** A key as a heartbeat finds it. */
+/** A key as returned by a refresh. */
 export interface RefreshedKey extends StoredKey {
-  /** The heartbeat itself took the value away: an etcd before 2.3, to which it is a write of nothing. */
+  /** The refresh itself erased the value. etcd before 2.3 treats a refresh as a write of an empty value. */
   readonly isEmptied: boolean
 }
 
-/** Keys with a TTL. Every method rejects with a `ClientError` when the store cannot be asked, and with the signal's reason. */
+/** A store of keys with TTLs. Every method rejects with a `ClientError` if the request fails, or with the signal's reason. */
 export interface KeyStore {
-  /** What stands there by a linearizable read; undefined: nothing. */
+  /** A linearizable read. Returns undefined if the key does not exist. */
   read(path: string, signal: AbortSignal): Promise<StoredKey | undefined>
-  /** Writes a value, whatever was there. @param ttl whole seconds; undefined: permanent. */
+  /** Writes a value unconditionally. @param ttl Whole seconds, or undefined for a permanent key. */
   write(path: string, value: string, ttl: number | undefined, signal: AbortSignal): Promise<void>
-  /** Writes a permanent value unless something is there. */
+  /** Writes a permanent value unless the key exists. */
   add(path: string, value: string, signal: AbortSignal): Promise<void>
-  /** Makes a directory with a TTL, or gives that TTL to the one that is there. */
+  /** Creates a directory with a TTL, or sets the TTL of the existing one. */
   makeDirectory(path: string, ttl: number, signal: AbortSignal): Promise<void>
-  /** Begins the TTL anew and wakes no watcher. What stands there; undefined: nothing does. */
+  /** Resets the TTL without waking watchers. Returns the key, or undefined if it does not exist. */
   refresh(path: string, ttl: number, signal: AbortSignal): Promise<RefreshedKey | undefined>
   /**
-   * Begins many TTLs anew. For each path the CRC-32 of its value; null: it was not renewed. Where the store has no such request, this is
-   * missing or rejects.
+   * Resets the TTLs of many keys. Returns the CRC-32 of each key's value, or null for a key that was not renewed. If the store does not
+   * support bulk renewal, this method is missing or rejects.
    */
   renew?(paths: readonly string[], ttl: number, signal: AbortSignal): Promise<readonly (number | null)[]>
   /**
-   * Writes all these keys at once, in order. If something stands at one that belongs to a single instance, it writes none and returns that one.
-   * Where the store has no transactions, this is missing or rejects.
+   * Writes all keys atomically, in order. If a key that belongs to a single instance already exists, it writes nothing and returns that
+   * key. If the store does not support transactions, this method is missing or rejects.
    */
   createAll?(keys: readonly PlacedKey[], ttl: number, signal: AbortSignal): Promise<PlacedKey | undefined>
-  /** Removes a key if it has this value: `other`: it has another and stays. */
+  /** Removes a key if it has this value. Returns `other` if it has a different value. */
   removeIf(path: string, value: string, signal: AbortSignal): Promise<'removed' | 'gone' | 'other'>
   /** Removes a key, if it is there. */
   remove(path: string, signal: AbortSignal): Promise<void>
-  /** Removes a directory with all that is in it, if it is there. */
+  /** Removes a directory recursively, if it exists. */
   removeDirectory(path: string, signal: AbortSignal): Promise<void>
-  /** Adds a key with a TTL; false: something is there. */
+  /** Creates a key with a TTL. Returns false if the key exists with another value. */
   claim(path: string, value: string, ttl: number, signal: AbortSignal): Promise<boolean>
   /**
-   * Paths and values of what is below a directory, hidden names left out; a directory has undefined. Empty when it is not there. At
-   * most `max`.
+   * Returns at most `max` paths below a directory with their values, without hidden keys. A subdirectory has the value undefined. The map
+   * is empty if the directory does not exist.
    */
   list(directory: string, max: number, signal: AbortSignal): Promise<ReadonlyMap<string, string | undefined>>
 }

@@ -1,27 +1,27 @@
 /**
- * Puts back the expired keys of many instances with one transaction.
+ * Restores the expired keys of many instances with one transaction.
  *
- * After an outage a whole fleet does this at once, so it has to cost about as much as a renewal. It writes only where nothing is, and so takes
- * nothing from a successor. Leaves to each registration whatever is less plain than that.
+ * After an outage a whole fleet does this at once, so it has to cost about as much as a renewal. It only creates missing keys, so it never
+ * overwrites a successor. Each registration handles any other case itself.
  */
 import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import { ClientError, isStoreFull } from '../../client/errors.ts'
 import type { KeyStore } from './ports.ts'
 
-/** Characters of paths and values, some 400 instances. More go in further transactions, since a member applies each in one piece. */
+/** Characters of paths and values in one transaction: about 400 instances. The size is limited because a member applies it in one step. */
 const CHARS_MAX = 128 * 1024
 
 export interface Recoverable {
-  /** All its keys, in the order of writing. Undefined: it is changing them, or has failed to. */
+  /** All keys of the registration, in write order. Undefined while it is changing them, or has failed to. */
   readonly settledKeys: readonly PlacedKey[] | undefined
   recovered(): void
-  /** It has to refresh its keys itself: now, and for as long as the heartbeat is not shared. */
+  /** Makes the registration refresh its own keys: now, and for as long as the heartbeat is not shared. */
   refreshAlone(): void
 }
 
 /**
- * @param lost The paths that each has lost.
- * @throws ClientError while the store is away. The next renewal then shows whether the keys were written.
+ * @param lost The expired paths of each registration.
+ * @throws ClientError while the store is unreachable. The next renewal then shows whether the keys were written.
  */
 export async function recover(
   store: KeyStore,
@@ -32,7 +32,7 @@ export async function recover(
   while (lost.size > 0) {
     const batch = nextBatch(lost)
     const keys = [...batch.values()].flat()
-    const obstacles = new Set(keys.length === 0 ? [] : await tryAll(store, keys, ttl, signal))
+    const obstacles = new Set(keys.length === 0 ? [] : await tryCreateAll(store, keys, ttl, signal))
     for (const [registration, own] of batch) {
       if (own.length === 0 || own.some((key) => obstacles.has(key))) registration.refreshAlone()
       else if (obstacles.size === 0) registration.recovered()
@@ -56,8 +56,8 @@ function nextBatch(lost: ReadonlyMap<Recoverable, readonly string[]>): ReadonlyM
   return batch
 }
 
-/** Writes all keys, or else returns those that stand in the way of that. */
-async function tryAll(
+/** Writes all keys and returns an empty list, or writes none and returns the keys that prevented it. */
+async function tryCreateAll(
   store: KeyStore,
   keys: readonly PlacedKey[],
   ttl: number,

@@ -1,104 +1,105 @@
 /**
- * Looks at the keys of one instance alone: a refresh or a read for each, which every store of the v2 API has.
+ * Refreshes and compares the keys of one instance with one request per key, which works with any v2 store.
  *
- * Owns: what follows from what it finds at the keys. Leaves to others: when it is due, and writing again (registration).
+ * It marks keys that need to be written again. `registration.ts` schedules the calls and does the writing.
  */
 
 import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import type { AgentLog } from '../log.ts'
-import type { Held, HeldKeys } from './held-keys.ts'
 import type { KeyOwner, OtherOwner } from './key-owner.ts'
 import { isRefusal } from './outage-log.ts'
 import type { KeyStore, RefreshedKey } from './ports.ts'
 import { isLeftBehind } from './previous-registration.ts'
+import type { WrittenKey, WrittenKeys } from './written-keys.ts'
 
 export class Refresher {
   readonly #store: KeyStore
-  readonly #held: HeldKeys
+  readonly #written: WrittenKeys
   readonly #keyOwner: KeyOwner
   readonly #log: AgentLog
-  /** etcd before 2.3 takes a refresh for a write of an empty value. */
-  #refreshes = true
+  /** False for etcd before 2.3, which treats a refresh as a write of an empty value. */
+  #supportsRefresh = true
 
-  constructor(store: KeyStore, held: HeldKeys, keyOwner: KeyOwner, log: AgentLog) {
+  constructor(store: KeyStore, written: WrittenKeys, keyOwner: KeyOwner, log: AgentLog) {
     this.#store = store
-    this.#held = held
+    this.#written = written
     this.#keyOwner = keyOwner
     this.#log = log
   }
 
-  /** @returns the later registration that it has found under the id. @throws ClientError; the signal's reason. */
+  /** @returns a later registration with the same id, if one was found. @throws ClientError; the signal's reason. */
   async refresh(ttl: number, signal: AbortSignal): Promise<OtherOwner | undefined> {
-    const alive = this.#held.alive()
-    // Side by side: a refresh changes nothing that another could overtake, and on a busy machine each takes its time.
-    const beats = await Promise.allSettled(
+    const alive = this.#written.renewable()
+    // Refresh concurrently: the order does not matter, and each request is slow on a busy machine.
+    const results = await Promise.allSettled(
       alive.map(async ({ key }) => ({ key, found: await this.#refreshOne(key, ttl, signal) })),
     )
-    const answered = beats.flatMap((beat) => (beat.status === 'fulfilled' ? [beat.value] : []))
-    for (const { key, found } of answered) {
-      const another = found === undefined ? undefined : this.#keyOwner.anotherAt(key, found)
-      if (another !== undefined) return another
+    const refreshed = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
+    for (const { key, found } of refreshed) {
+      const otherOwner = found === undefined ? undefined : this.#keyOwner.otherOwnerAt(key, found)
+      if (otherOwner !== undefined) return otherOwner
     }
-    for (const { key, found } of answered) this.#note(key, found)
-    beats.forEach((beat, at) => {
-      if (beat.status === 'fulfilled') return
-      // A key that is refused must not end the others: it is written again, which tells.
-      if (!isRefusal(beat.reason)) throw beat.reason
-      const held = alive[at] as Held
-      this.#held.set(held.key.path, { ...held, sure: false })
+    for (const { key, found } of refreshed) this.#handleRefreshed(key, found)
+    results.forEach((result, at) => {
+      if (result.status === 'fulfilled') return
+      // A refused key must not stop the others. It is marked for rewriting, and that write reports the refusal.
+      if (!isRefusal(result.reason)) throw result.reason
+      const written = alive[at] as WrittenKey
+      this.#written.set(written.key.path, { ...written, confirmed: false })
     })
     return undefined
   }
 
   /**
-   * Reads a key that the instance may have, and notes where the store differs. Returns and throws as `refresh`.
-   * @param wanted What should stand there. @param isWithin See `HeldKeys.remove`.
+   * Reads one of the instance's keys, and marks it if the store differs. Returns and throws like `refresh`.
+   * @param desired The key as it should be, or undefined if it should not exist.
+   * @param containsOurValue See `WrittenKeys.remove`.
    */
   async compare(
     key: PlacedKey,
-    wanted: PlacedKey | undefined,
-    isWithin: () => Promise<boolean | undefined>,
+    desired: PlacedKey | undefined,
+    containsOurValue: () => Promise<boolean | undefined>,
     signal: AbortSignal,
   ): Promise<OtherOwner | undefined> {
     const { path, kind } = key
-    const held = this.#held.get(path)
-    // What is not sure is written without being asked for.
-    if (wanted !== undefined && held?.sure !== true) return undefined
+    const written = this.#written.get(path)
+    // An unconfirmed key will be written anyway, so it need not be read.
+    if (desired !== undefined && written?.confirmed !== true) return undefined
     const found = await this.#store.read(path, signal)
-    if (wanted === undefined) {
-      // An address that should not be there: a write of ours that came late, or one of an earlier agent.
-      const isLate =
+    if (desired === undefined) {
+      // Detect an address that should not exist, left by a delayed write of ours or by an earlier agent.
+      const isLeftover =
         kind === 'directory'
-          ? found?.directory === true && (await isWithin()) === true
+          ? found?.directory === true && (await containsOurValue()) === true
           : kind === 'own' && found?.directory === false && isLeftBehind(key, found)
-      if (isLate) this.#held.set(path, { key, sure: false, values: [found?.value ?? ''] })
-    } else if (found === undefined || (found.value !== wanted.value && (kind === 'own' || kind === 'inside'))) {
-      const another = found === undefined ? undefined : this.#keyOwner.anotherAt(wanted, found)
-      if (another !== undefined) return another
+      if (isLeftover) this.#written.set(path, { key, confirmed: false, values: [found?.value ?? ''] })
+    } else if (found === undefined || (found.value !== desired.value && (kind === 'own' || kind === 'inside'))) {
+      const otherOwner = found === undefined ? undefined : this.#keyOwner.otherOwnerAt(desired, found)
+      if (otherOwner !== undefined) return otherOwner
       this.#log.warn({ path }, 'the store differs: writing again')
-      this.#held.set(path, { key: wanted, sure: false, values: held?.values ?? [] })
+      this.#written.set(path, { key: desired, confirmed: false, values: written?.values ?? [] })
     }
     return undefined
   }
 
   async #refreshOne({ path, kind }: PlacedKey, ttl: number, signal: AbortSignal): Promise<RefreshedKey | undefined> {
-    if (this.#refreshes || kind !== 'own') return this.#store.refresh(path, ttl, signal)
+    if (this.#supportsRefresh || kind !== 'own') return this.#store.refresh(path, ttl, signal)
     return { value: '', directory: false, permanent: false, isEmptied: true }
   }
 
-  #note(key: PlacedKey, found: RefreshedKey | undefined): void {
+  #handleRefreshed(key: PlacedKey, found: RefreshedKey | undefined): void {
     const { path, kind, value } = key
     if (found === undefined) {
       this.#log.warn({ path }, 'the registration was removed: registering again')
-      // Nothing is sure any more: everything is written again, in order.
-      for (const [each, held] of this.#held) this.#held.set(each, { ...held, sure: false })
+      // Mark all keys as unconfirmed, so that they are all written again in order.
+      for (const [each, written] of this.#written) this.#written.set(each, { ...written, confirmed: false })
       return
     }
     if (kind !== 'own' || (found.value === value && !found.directory)) return
-    // By our heartbeat it has a TTL now, and would look like an agent's.
-    if (found.permanent) this.#keyOwner.note({ ...key, value: found.value })
-    if (found.isEmptied) this.#refreshes = false
+    // Our refresh gave this hand-written value a TTL. Remember it as ours, or it would look like another agent's.
+    if (found.permanent) this.#keyOwner.rememberValue({ ...key, value: found.value })
+    if (found.isEmptied) this.#supportsRefresh = false
     else this.#log.warn({ path, value: found.value }, 'somebody else has overwritten this registration')
-    this.#held.set(path, { key, sure: false, values: [value] })
+    this.#written.set(path, { key, confirmed: false, values: [value] })
   }
 }

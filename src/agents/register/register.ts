@@ -1,7 +1,5 @@
 /**
- * Registering from a program: one call, and what it gives back.
- *
- * Owns: the library's surface, what waiting calls end by. Leaves to others: everything it does (announcement).
+ * The library's `register` function and the handle that it returns. `announcement.ts` does the work.
  */
 
 import { type AnnounceOptions, resolveAnnounceOptions } from '../../catalog/settings.ts'
@@ -16,72 +14,75 @@ import { Heartbeat } from './heartbeat.ts'
 import { OutageLog } from './outage-log.ts'
 import { watchAddresses } from './own-address.ts'
 import { Semaphore } from './semaphore.ts'
-import { movedService, type ServiceOptions, settleService } from './service.ts'
+import { movedService, resolveService, type ServiceOptions } from './service.ts'
 
 export interface RegisterOptions extends ServiceOptions, AnnounceOptions {
-  /** Gives up while the first announcement is under way; has no meaning afterwards. */
+  /** Aborts the wait for the first registration. It has no effect afterwards. */
   readonly signal?: AbortSignal
-  /** As pino's; silent when missing. */
+  /** A pino-compatible logger. By default nothing is logged. */
   readonly logger?: AgentLog
 }
 
 /** A service that is registered until it is closed. */
 export interface Registered {
-  /** What is known now, whether or not the store can be asked. */
+  /** The local status. It is available even while the store is unreachable. */
   readonly status: AnnouncementStatus
-  /** No new connections from now on; resolves when the store says so. @throws ClientError; the signal's reason. */
+  /** Takes the instance out of service. Resolves once the store has the change. @throws ClientError; the signal's reason. */
   drain(options?: WaitOptions): Promise<void>
-  /** Takes a drain back, also one of `muster drain`; resolves when the store says so. @throws ClientError; the signal's reason. */
+  /**
+   * Cancels a drain, including one made by `muster drain`. Resolves once the store has the change.
+   * @throws ClientError; the signal's reason.
+   */
   undrain(options?: WaitOptions): Promise<void>
-  /** Compares with the store soon, not only when it is time. */
+  /** Compares the keys with the store soon, ahead of the next periodic comparison. */
   resync(): void
-  /** Ends the announcement and removes it; true when nothing of it is left in the store. Never rejects. */
+  /** Stops and deregisters the instance. Resolves to true if none of its keys is left in the store. Never rejects. */
   close(options?: CloseOptions): Promise<boolean>
   [Symbol.asyncDispose](): Promise<void>
 }
 
 export interface WaitOptions {
-  /** Ends the waiting alone: what was asked for is done all the same, once the store can be asked. */
+  /** Aborts only the wait. The change is still written once the store is reachable. */
   readonly signal?: AbortSignal | undefined
 }
 
 export interface CloseOptions {
-  /** False leaves what is registered to its TTL, for a successor that takes over. */
+  /** False leaves the keys to expire by their TTL, so that a successor can take over. */
   readonly deregister?: boolean
-  /** How long removing may take. Milliseconds; 5 s. */
+  /** The timeout for deregistering. Default: 5 s. */
   readonly timeoutMs?: number
 }
 
-/** What registering asks of a client. */
+/** The client methods that `register` needs. */
 export type RegisterClient = KeysClient & Pick<Keys, 'closed' | 'follow'>
 
 const CLOSE_MS_MAX = 5_000
-/** The same where the store refuses us: it will hardly let us remove what little it let us write. */
+/** A shorter deregistration timeout after a 401, since the store will probably refuse the removal too. */
 const REFUSED_CLOSE_MS_MAX = 1_000
 
 /**
- * Registers a service and keeps it registered, through failures of the store, until it is closed. Resolves when the store has it for
- * the first time, with a check also as critical, and waits for ever while the store is away: give a `signal` to bound that. When the
- * client is closed the announcement ends: nothing is removed, the TTL does that.
+ * Registers a service and keeps it registered, through store outages, until it is closed. Resolves after the first successful write, even
+ * if the instance is still critical. It waits indefinitely while the store is unreachable, so pass a `signal` to limit that. Closing the
+ * client stops the heartbeats, and the keys expire by their TTL.
  *
  * ```ts
  * const registered = await register(client, { name: 'web', port: 8080, check: '/health' })
  * await registered.close()
  * ```
  *
- * @throws RegisterError on names, addresses and times that make no sense; ApiError when the store refuses the login or the user has no
- * right to write there; ClientError `MUSTER_CLIENT_CLOSED`; the signal's reason.
+ * @throws RegisterError for an invalid name, address or duration; ApiError if the login is refused or the user may not write there;
+ * ClientError `MUSTER_CLIENT_CLOSED`; the signal's reason.
  */
 export async function register(client: RegisterClient, options: RegisterOptions): Promise<Registered> {
   const settings = resolveAnnounceOptions(options)
   const { signal, logger = SILENT } = options
   signal?.throwIfAborted()
-  const outages = new WatchedOutages(logger)
+  const outages = new AuthFailureDetector(logger)
   let requestMs = requestTimeoutMs(settings.refreshMs)
   const store = clientStore(client, () => requestMs)
-  const announcement = new Announcement(settleService(options, settings.ttl), {
+  const announcement = new Announcement(resolveService(options, settings.ttl), {
     store,
-    drains: new DrainWatch(followOne(client), store, settings.refreshMs),
+    drains: new DrainWatch(followSingleDirectory(client), store, settings.refreshMs),
     heartbeat: new Heartbeat(store, settings.refreshMs),
     settings,
     storeGate: new Semaphore(1),
@@ -94,12 +95,12 @@ export async function register(client: RegisterClient, options: RegisterOptions)
     if (moved !== undefined) announcement.change(moved)
   }
   const stopWatching = options.host === undefined ? watchAddresses(move) : undefined
-  // Nothing can be asked any more, and timers that try would hold the process for ever.
+  // Stop when the client closes. Otherwise the retry timers would keep the process alive forever.
   const end = (): void => void close(false, CLOSE_MS_MAX)
   const close = (deregister: boolean, timeoutMs: number): Promise<boolean> => {
     client.closed.removeEventListener('abort', end)
     stopWatching?.()
-    // A member that hangs must leave time to deregister at another.
+    // Shorten the request timeout, so that a hanging member leaves time to deregister at another.
     requestMs = Math.min(requestMs, requestTimeoutMs(timeoutMs / 2))
     return announcement.close(deregister, timeoutMs)
   }
@@ -109,14 +110,14 @@ export async function register(client: RegisterClient, options: RegisterOptions)
     get status() {
       return announcement.status
     },
-    drain: (wait) => untilEnded(client, () => announcement.drain(), wait?.signal),
-    undrain: (wait) => untilEnded(client, () => announcement.undrain(), wait?.signal),
+    drain: (wait) => runUnlessAborted(client, () => announcement.drain(), wait?.signal),
+    undrain: (wait) => runUnlessAborted(client, () => announcement.undrain(), wait?.signal),
     resync: () => announcement.resync(),
     close: ({ deregister = true, timeoutMs = CLOSE_MS_MAX } = {}) => close(deregister, timeoutMs),
     [Symbol.asyncDispose]: async () => void (await close(true, CLOSE_MS_MAX)),
   }
   try {
-    await untilEnded(client, () => Promise.race([announcement.settled(), outages.refused]), signal)
+    await runUnlessAborted(client, () => Promise.race([announcement.settled(), outages.refused]), signal)
     return registered
   } catch (error) {
     await close(true, isUnauthorized(error) ? REFUSED_CLOSE_MS_MAX : CLOSE_MS_MAX)
@@ -124,15 +125,15 @@ export async function register(client: RegisterClient, options: RegisterOptions)
   }
 }
 
-/** One service has one directory of drains, and `follow` knows the client's prefix. */
-function followOne(client: RegisterClient): FollowDirectories {
+/** Follows the single drain directory of one service with `follow`, which applies the client's namespace prefix. */
+function followSingleDirectory(client: RegisterClient): FollowDirectories {
   return async function* ([directory = ''], options) {
     for await (const view of client.follow(directory, options)) yield new Map([[directory, view]])
   }
 }
 
-/** What the work gives, unless the signal aborts or the client is closed before. */
-async function untilEnded(
+/** Waits for `work`, but rejects as soon as the signal aborts or the client is closed. */
+async function runUnlessAborted(
   client: RegisterClient,
   work: () => Promise<void>,
   signal: AbortSignal | undefined,
@@ -149,17 +150,17 @@ async function untilEnded(
   }
 }
 
-/** Hears of the first request that is refused for who we are: waiting does not cure that. */
-class WatchedOutages extends OutageLog {
+/** An outage log that also reports the first 401 response, which retrying would not fix. */
+class AuthFailureDetector extends OutageLog {
   readonly #refused = Promise.withResolvers<never>()
 
   constructor(log: AgentLog) {
     super(log)
-    // Once registered it is waited through like any failure, and nobody listens.
+    // After the first registration, a 401 is retried like any other failure and this promise has no consumer.
     this.#refused.promise.catch(() => undefined)
   }
 
-  /** Rejects with that refusal. */
+  /** Rejects with the first 401 error. */
   get refused(): Promise<never> {
     return this.#refused.promise
   }
@@ -175,7 +176,7 @@ class WatchedOutages extends OutageLog {
   }
 }
 
-/** Whether the store refuses the login, or has no right for the user: both are error 110, with this status. */
+/** Whether the login was refused or a permission is missing. Both are error 110 with status 401. */
 function isUnauthorized(error: unknown): boolean {
   return error instanceof ApiError && error.status === 401
 }

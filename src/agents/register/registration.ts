@@ -1,12 +1,9 @@
 /**
- * One instance in the store: written, kept alive, compared, removed.
+ * Keeps the keys of one instance in the store: writes, renews, compares and removes them, with backoff after failures. It registers again
+ * if keys disappear, and yields to a later registration with the same id.
  *
- * Owns: the order of writes, re-registering what is gone, giving way to a later registration,
- * back-off, the quiet comparison. Leaves to others: which keys (`layouts/`), what the instance's status is (announcement), renewing
- * (heartbeat, refresher).
- *
- * All requests of one registration go one after the other, so that nothing overtakes: an address never comes before its
- * metadata, and a removal never before the write that it takes back. That holds within each layout; one that fails holds up no other.
+ * The requests of one registration are sequential. So within each layout, an address is never written before its record, and a removal
+ * never overtakes the write that it undoes. A failure in one layout does not block the others.
  */
 
 import { keysOf, type PlacedKey } from '../../catalog/layouts/keys.ts'
@@ -18,25 +15,25 @@ import { backoffMs } from '../../platform/backoff.ts'
 import { Sleeper } from '../../platform/sleeper.ts'
 import type { AgentLog } from '../log.ts'
 import type { AgentContext } from './context.ts'
-import { type Heartbeat, type Renewable, spreadMs } from './heartbeat.ts'
-import { HeldKeys } from './held-keys.ts'
-import { isElsewhere, KeyOwner, type OtherOwner } from './key-owner.ts'
+import { type Heartbeat, initialDelayMs, type Renewable } from './heartbeat.ts'
+import { hasOtherAddress, KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
 import type { StoreState } from './ports.ts'
-import { isJudged } from './previous-registration.ts'
+import { hasKnownHealth } from './previous-registration.ts'
 import { Refresher } from './refresher.ts'
 import type { Semaphore } from './semaphore.ts'
+import { WrittenKeys } from './written-keys.ts'
 
-/** Once closing begins, so long for what is under way before it is cut off. Milliseconds. */
-const UNDER_WAY_MS_MAX = 300
-const BACK_OFF_MS_MAX = 5_000
+/** On close, how long requests in flight may continue before they are aborted. */
+const CLOSE_GRACE_MS = 300
+const BACKOFF_MS_MAX = 5_000
 
 type RegistrationParts = Pick<AgentContext, 'store' | 'settings' | 'storeGate' | 'heartbeat' | 'outages' | 'log'>
 
-/** What happens when another address has the id. */
-interface Collision {
-  /** Otherwise the first write replaces whatever is there. */
-  readonly looksFirst: boolean
+/** Handles the case that an instance with another address has the same id. */
+interface IdCollisionHandler {
+  /** Whether the first write is create-only. Otherwise it replaces any existing value. */
+  readonly claimsFirst: boolean
   move(): void
 }
 
@@ -47,42 +44,45 @@ export class Registration implements Renewable {
   readonly #outages: OutageLog
   readonly #keyOwner: KeyOwner
   readonly #log: AgentLog
-  readonly #collision: Collision | undefined
+  readonly #collision: IdCollisionHandler | undefined
   readonly #alarm = new Sleeper()
-  readonly #over = new AbortController()
-  readonly #held: HeldKeys
+  readonly #shutdown = new AbortController()
+  readonly #written: WrittenKeys
   readonly #refresher: Refresher
   #instance: ServiceInstance | undefined
   #exposedPort = 0
-  #wanted: readonly PlacedKey[] = []
-  #wantedVersion = 0
+  #desired: readonly PlacedKey[] = []
+  #desiredVersion = 0
   #storedVersion = 0
   #settling: PromiseWithResolvers<void> | undefined
   #stopped = false
-  /** Whether the id has been ours: whoever stands there from then on came later. */
+  /** Whether we have owned the id. If so, any other owner registered after us. */
   #wasOurs = false
-  #wasJudged = false
+  #hadKnownHealth = false
   #hasYielded = false
   #state: StoreState = 'pending'
   #error: Error | undefined
-  #seenAtMs: number | undefined
+  #inSyncAtMs: number | undefined
   #failures = 0
-  /** Infinite while the agent's heartbeat does it. 0: that has just asked for one. */
-  #beatAtMs = 0
-  /** 0: somebody has asked for a comparison. */
+  /** When to refresh. Infinite while the shared heartbeat renews the keys, and 0 if it has just requested a refresh. */
+  #refreshAtMs = 0
+  /** When to compare with the store. 0 if a comparison was requested. */
   #resyncAtMs = 0
   #running: Promise<void> | undefined
 
-  /** @param collision Missing: the later registration wins. */
-  constructor({ store, settings, storeGate, heartbeat, outages, log }: RegistrationParts, collision?: Collision) {
+  /** @param collision If omitted, the later registration wins. */
+  constructor(
+    { store, settings, storeGate, heartbeat, outages, log }: RegistrationParts,
+    collision?: IdCollisionHandler,
+  ) {
     this.#collision = collision
     this.#heartbeat = heartbeat
-    this.#held = new HeldKeys(store)
+    this.#written = new WrittenKeys(store)
     this.#settings = settings
     this.#gate = storeGate
     this.#outages = outages
     this.#keyOwner = new KeyOwner(store, settings.layouts)
-    this.#refresher = new Refresher(store, this.#held, this.#keyOwner, log)
+    this.#refresher = new Refresher(store, this.#written, this.#keyOwner, log)
     this.#log = log
   }
 
@@ -90,14 +90,14 @@ export class Registration implements Renewable {
     return this.#state
   }
 
-  /** Why the store is away or refuses; undefined when it does not. */
+  /** The last error while the store is unreachable or refuses a key. Otherwise undefined. */
   get error(): Error | undefined {
     return this.#error
   }
 
-  /** How long ago the store last agreed with what is wanted, milliseconds; undefined: never. */
+  /** Milliseconds since the store last matched the desired keys. Undefined if it never did. */
   get agreedMsAgo(): number | undefined {
-    return this.#seenAtMs === undefined ? undefined : performance.now() - this.#seenAtMs
+    return this.#inSyncAtMs === undefined ? undefined : performance.now() - this.#inSyncAtMs
   }
 
   get ttl(): number {
@@ -105,60 +105,60 @@ export class Registration implements Renewable {
   }
 
   get aliveKeys(): readonly PlacedKey[] {
-    return this.#held.alive().map(({ key }) => key)
+    return this.#written.renewable().map(({ key }) => key)
   }
 
   get settledKeys(): readonly PlacedKey[] | undefined {
-    const isAtWork = this.#failures > 0 || this.#storedVersion !== this.#wantedVersion
-    return isAtWork || this.#stopped || this.#hasYielded ? undefined : this.#wanted
+    const isBusy = this.#failures > 0 || this.#storedVersion !== this.#desiredVersion
+    return isBusy || this.#stopped || this.#hasYielded ? undefined : this.#desired
   }
 
   renewed(): void {
-    // Otherwise the loop is at work, and knows better.
-    if (this.settledKeys !== undefined) this.#agreed()
+    // Otherwise the loop is busy, and will update the state itself.
+    if (this.settledKeys !== undefined) this.#markInSync()
   }
 
   recovered(): void {
-    this.#log.warn({ path: this.#wanted[0]?.path }, 'the registration was removed: registering again')
+    this.#log.warn({ path: this.#desired[0]?.path }, 'the registration was removed: registering again')
     // Permanent keys are not renewed, and are gone too if the store has come back empty.
-    for (const key of this.#wanted) if (key.kind === 'shared') this.#held.expect(key)
+    for (const key of this.#desired) if (key.kind === 'shared') this.#written.markPending(key)
     this.#alarm.wake()
     this.renewed()
   }
 
   missed(error: ClientError): void {
-    this.#noteFailure(error)
+    this.#recordFailure(error)
   }
 
   refreshAlone(): void {
-    this.#beatAtMs = 0
+    this.#refreshAtMs = 0
     this.#alarm.wake()
   }
 
   /**
-   * Says what should stand in the store from now on; undefined: nothing. Returns at once; see `settled`.
-   * Name and id must stay those of the first call. @param exposedPort the port within the container
+   * Sets the desired state. Undefined removes the instance. Returns at once; see `settled`. The name and id must not change between calls.
+   * @param exposedPort The port inside the container.
    */
-  want(instance: ServiceInstance | undefined, exposedPort = instance?.port): void {
+  setDesired(instance: ServiceInstance | undefined, exposedPort = instance?.port): void {
     this.#instance = instance ?? this.#instance
     this.#exposedPort = exposedPort ?? this.#exposedPort
-    this.#wanted = instance === undefined ? [] : this.#keysOf(instance)
-    this.#wantedVersion++
+    this.#desired = instance === undefined ? [] : this.#keysOf(instance)
+    this.#desiredVersion++
     this.#running ??= this.#run()
     // An earlier agent may have left its address.
-    if (instance !== undefined && !this.#wasJudged && isJudged(instance)) {
-      this.#wasJudged = true
+    if (instance !== undefined && !this.#hadKnownHealth && hasKnownHealth(instance)) {
+      this.#hadKnownHealth = true
       if (!isRoutable(instance)) this.resync()
     }
     this.#alarm.wake()
   }
 
   /**
-   * Resolves once the store holds what was wanted last, or somebody else's later registration, and stays open while the store is away.
-   * Rejects when closed before.
+   * Resolves once the store has the latest desired state, or a later registration has taken the id. Stays pending while the store is
+   * unreachable. Rejects if the registration is closed first.
    */
   settled(): Promise<void> {
-    if (this.#storedVersion === this.#wantedVersion) return Promise.resolve()
+    if (this.#storedVersion === this.#desiredVersion) return Promise.resolve()
     if (this.#stopped) return Promise.reject(new Error('the registration is closed'))
     if (this.#settling === undefined) {
       this.#settling = Promise.withResolvers()
@@ -174,68 +174,68 @@ export class Registration implements Renewable {
   }
 
   /**
-   * Ends the heartbeat and, unless told otherwise, removes what was written. Resolves within the time, whatever the store does;
-   * true when nothing of ours is left there.
+   * Stops renewing and, with `deregister`, removes the written keys. Always resolves within `timeoutMs`, to true if none of our keys is
+   * left.
    */
   async close(deregister: boolean, timeoutMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs
     this.#stopped = true
     this.#alarm.wake()
-    const cut = setTimeout(() => this.#over.abort(), Math.min(UNDER_WAY_MS_MAX, timeoutMs))
+    const abortTimer = setTimeout(() => this.#shutdown.abort(), Math.min(CLOSE_GRACE_MS, timeoutMs))
     await this.#running
-    clearTimeout(cut)
+    clearTimeout(abortTimer)
     this.#settling?.reject(new Error('the registration was closed'))
     this.#state = 'closed'
-    if (!deregister) return this.#held.size === 0
-    this.#wanted = []
+    if (!deregister) return this.#written.size === 0
+    this.#desired = []
     const signal = AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs - performance.now())))
-    for (let tries = 1; this.#held.size > 0 && !signal.aborted; tries++) {
+    for (let tries = 1; this.#written.size > 0 && !signal.aborted; tries++) {
       try {
         const failures = await this.#gate.run(() => this.#reconcile(signal))
         this.#error = failures[0]
-        // What is refused for good will not be granted before the time is over.
+        // A refused removal will not succeed before the deadline either.
         if (failures.length > 0 && failures.every(isRefusal)) break
       } catch (error) {
         if (!(error instanceof ClientError) && !signal.aborted) throw error
         this.#error = error as Error
       }
-      if (this.#held.size === 0) break
+      if (this.#written.size === 0) break
       await new Sleeper().sleepUntil(Math.min(deadlineMs, performance.now() + backoffMs(tries, 500)))
     }
-    return [...this.#held.values()].every(({ key }) => key.kind === 'shared' || key.kind === 'common')
+    return [...this.#written.values()].every(({ key }) => key.kind === 'shared' || key.kind === 'common')
   }
 
   async #run(): Promise<void> {
     const { refreshMs, resyncMs } = this.#settings
     using _joined = { [Symbol.dispose]: this.#heartbeat.join(this) }
-    this.#beatAfter(performance.now() + spreadMs(refreshMs))
+    this.#scheduleRefresh(performance.now() + initialDelayMs(refreshMs))
     this.#resyncAtMs = performance.now() + resyncMs * (0.5 + Math.random() / 2)
     while (!this.#stopped) {
       try {
         await this.#gate.run(() => this.#step())
-        await this.#alarm.sleepUntil(Math.min(this.#beatAtMs, this.#resyncAtMs))
+        await this.#alarm.sleepUntil(Math.min(this.#refreshAtMs, this.#resyncAtMs))
       } catch (error) {
         if (this.#stopped) return
         if (!(error instanceof ClientError)) throw error
-        await this.#alarm.sleepUntil(performance.now() + this.#failed(error))
+        await this.#alarm.sleepUntil(performance.now() + this.#backoffAfter(error))
       }
     }
   }
 
-  /** One thing that is due, and what follows from it. */
+  /** One iteration: refreshes the keys if due, writes pending changes, and compares with the store if due. */
   async #step(): Promise<void> {
     if (this.#stopped) return
-    const { signal } = this.#over
-    const version = this.#wantedVersion
+    const { signal } = this.#shutdown
+    const version = this.#desiredVersion
     const nowMs = performance.now()
-    // Also while a change cannot be written: what stands there has to live on.
-    if (nowMs >= this.#beatAtMs) {
+    // Refresh even while a change cannot be written, so that the existing keys do not expire.
+    if (nowMs >= this.#refreshAtMs) {
       const { refreshMs } = this.#settings
-      const nextMs = nowMs + (this.#beatAtMs === 0 ? spreadMs(refreshMs) : refreshMs)
-      const another = this.#hasYielded ? undefined : await this.#refresher.refresh(this.ttl, signal)
-      if (another !== undefined) this.#yield(another)
-      if (this.#hasYielded) await this.#lookWhetherGone(signal)
-      this.#beatAfter(nextMs)
+      const nextMs = nowMs + (this.#refreshAtMs === 0 ? initialDelayMs(refreshMs) : refreshMs)
+      const otherOwner = this.#hasYielded ? undefined : await this.#refresher.refresh(this.ttl, signal)
+      if (otherOwner !== undefined) this.#yield(otherOwner)
+      if (this.#hasYielded) await this.#resumeIfOwnerGone(signal)
+      this.#scheduleRefresh(nextMs)
     }
     let failures = await this.#reconcile(signal)
     if (nowMs >= this.#resyncAtMs) {
@@ -245,56 +245,56 @@ export class Registration implements Renewable {
     }
     if (failures[0] !== undefined) throw failures[0]
     this.#failures = 0
-    // This step may have asked the store nothing.
-    if (!this.#heartbeat.isFailing || this.aliveKeys.length === 0) this.#agreed()
-    if (version !== this.#wantedVersion) return
+    // This step may have sent no request, so it does not prove that the store is reachable.
+    if (!this.#heartbeat.isFailing || this.aliveKeys.length === 0) this.#markInSync()
+    if (version !== this.#desiredVersion) return
     this.#storedVersion = version
     this.#settling?.resolve()
     this.#settling = undefined
   }
 
   /**
-   * Makes the store hold what is wanted: first what has to go, backwards, then what is missing, in order. A layout ends at its first
-   * failure, so that its order holds; the others go on. The failures, in order.
+   * Makes the store match the desired keys: removes surplus keys in reverse order, then writes missing ones in order. A layout stops at its
+   * first failure, to keep its order, and the others continue. Returns the failures.
    */
   async #reconcile(signal: AbortSignal): Promise<readonly ClientError[]> {
-    const wanted = this.#wanted
-    const paths = new Set(wanted.map(({ path }) => path))
-    const surplus = [...this.#held.values()].reverse().filter(({ key }) => !paths.has(key.path))
-    const isMissing = (key: PlacedKey): boolean => this.#held.lacks(key)
-    if (this.#hasYielded || (surplus.length === 0 && !wanted.some(isMissing))) return []
+    const desired = this.#desired
+    const paths = new Set(desired.map(({ path }) => path))
+    const surplus = [...this.#written.values()].reverse().filter(({ key }) => !paths.has(key.path))
+    const isMissing = (key: PlacedKey): boolean => this.#written.needsWrite(key)
+    if (this.#hasYielded || (surplus.length === 0 && !desired.some(isMissing))) return []
     await this.#heartbeat.untilRecovered(signal)
-    const another = await this.#findAnother(wanted, signal)
-    if (another !== undefined) {
-      this.#yield(another)
+    const otherOwner = await this.#findOtherOwner(desired, signal)
+    if (otherOwner !== undefined) {
+      this.#yield(otherOwner)
       return []
     }
     const failures = new Map<LayoutName, ClientError>()
-    if (surplus.length > 0) await this.#sayWhyFirst(wanted, signal)
-    for (const held of surplus) {
-      const isWithin = (): Promise<boolean | undefined> => this.#isWithin(held.key, signal)
-      await this.#attempt(held.key, failures, () => this.#held.remove(held, isWithin, signal))
+    if (surplus.length > 0) await this.#updateRecordFirst(desired, signal)
+    for (const written of surplus) {
+      const containsOurValue = (): Promise<boolean | undefined> => this.#containsOurValue(written.key, signal)
+      await this.#attempt(written.key, failures, () => this.#written.remove(written, containsOurValue, signal))
     }
-    for (const key of wanted) {
-      // A change that came meanwhile may be to take this very address away.
-      if (wanted !== this.#wanted) break
+    for (const key of desired) {
+      // Stop if the desired keys have changed meanwhile, since the change may remove this address.
+      if (desired !== this.#desired) break
       if (isMissing(key)) await this.#attempt(key, failures, () => this.#write(key, signal))
     }
     return [...failures.values()]
   }
 
-  async #findAnother(wanted: readonly PlacedKey[], signal: AbortSignal): Promise<OtherOwner | undefined> {
+  async #findOtherOwner(desired: readonly PlacedKey[], signal: AbortSignal): Promise<OtherOwner | undefined> {
     if (!this.#wasOurs)
-      return this.#collision?.looksFirst ? this.#keyOwner.claim(wanted, this.ttl, this.#held, signal) : undefined
-    const keys = [...[...this.#held.values()].map(({ key }) => key), ...wanted]
-    return this.#keyOwner.findAnother(new Map(keys.map((key) => [key.path, key])).values(), signal)
+      return this.#collision?.claimsFirst ? this.#keyOwner.claim(desired, this.ttl, this.#written, signal) : undefined
+    const keys = [...[...this.#written.values()].map(({ key }) => key), ...desired]
+    return this.#keyOwner.findOtherOwner(new Map(keys.map((key) => [key.path, key])).values(), signal)
   }
 
   async #attempt({ path, layout }: PlacedKey, failures: Map<LayoutName, ClientError>, work: () => Promise<void>) {
     if (failures.has(layout)) return
     try {
       await work()
-      this.#outages.keyGranted(path)
+      this.#outages.keyAccepted(path)
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       failures.set(layout, error)
@@ -303,34 +303,40 @@ export class Registration implements Renewable {
   }
 
   async #write(key: PlacedKey, signal: AbortSignal): Promise<void> {
-    this.#keyOwner.note(key)
-    await this.#held.write(key, this.ttl, signal)
-    if (this.#keyOwner.tells(key)) this.#wasOurs = true
+    this.#keyOwner.rememberValue(key)
+    await this.#written.write(key, this.ttl, signal)
+    if (this.#keyOwner.identifiesOwner(key)) this.#wasOurs = true
   }
 
   /**
-   * Between losing its address and saying why, an instance would be missing from every list, and Prometheus would drop it for a while. So
-   * a record that is there is rewritten first. If that fails the address goes all the same.
+   * Rewrites an existing record with the new status before the address is removed. Otherwise the instance would be missing from every list
+   * in between, and Prometheus would drop it for a while. The address is removed even if this fails.
    */
-  async #sayWhyFirst(wanted: readonly PlacedKey[], signal: AbortSignal): Promise<void> {
-    const record = wanted.find(({ layout, identifiesOwner: tells }) => layout === 'registrator' && tells === true)
-    if (record === undefined || this.#held.get(record.path)?.sure !== true || !this.#held.lacks(record)) return
+  async #updateRecordFirst(desired: readonly PlacedKey[], signal: AbortSignal): Promise<void> {
+    const record = desired.find(({ layout, identifiesOwner }) => layout === 'registrator' && identifiesOwner === true)
+    if (record === undefined || this.#written.get(record.path)?.confirmed !== true || !this.#written.needsWrite(record))
+      return
     await this.#attempt(record, new Map(), () => this.#write(record, signal))
   }
 
-  #beatAfter(atMs: number): void {
-    this.#beatAtMs = this.#heartbeat.isShared && !this.#hasYielded ? Number.POSITIVE_INFINITY : atMs
+  #scheduleRefresh(atMs: number): void {
+    this.#refreshAtMs = this.#heartbeat.isShared && !this.#hasYielded ? Number.POSITIVE_INFINITY : atMs
   }
 
-  /** Looks at every key that is ours when it is there; nothing is written where nothing differs. */
-  async #compare(isAskedFor: boolean, signal: AbortSignal): Promise<void> {
-    // The shared heartbeat compares these each time.
-    const known = new Set(this.#heartbeat.isShared && !isAskedFor ? this.aliveKeys.map(({ path }) => path) : [])
+  /** Reads every key that the instance may have, and marks those that differ for rewriting or removal. */
+  async #compare(isRequested: boolean, signal: AbortSignal): Promise<void> {
+    // Skip the keys that the shared heartbeat already compares on each renewal.
+    const known = new Set(this.#heartbeat.isShared && !isRequested ? this.aliveKeys.map(({ path }) => path) : [])
     for (const key of this.#keysWhenHealthy().filter(({ path }) => !known.has(path))) {
       try {
-        const wanted = this.#wanted.find(({ path }) => path === key.path)
-        const another = await this.#refresher.compare(key, wanted, () => this.#isWithin(key, signal), signal)
-        if (another !== undefined) return this.#yield(another)
+        const desired = this.#desired.find(({ path }) => path === key.path)
+        const otherOwner = await this.#refresher.compare(
+          key,
+          desired,
+          () => this.#containsOurValue(key, signal),
+          signal,
+        )
+        if (otherOwner !== undefined) return this.#yield(otherOwner)
       } catch (error) {
         if (!isRefusal(error)) throw error
         this.#outages.keyRefused(key.path, error)
@@ -338,24 +344,24 @@ export class Registration implements Renewable {
     }
   }
 
-  #yield(another: OtherOwner): void {
-    this.#held.clear()
+  #yield(otherOwner: OtherOwner): void {
+    this.#written.clear()
     this.#hasYielded = true
-    this.#beatAtMs = Math.min(this.#beatAtMs, performance.now() + this.#settings.refreshMs)
-    if (this.#collision !== undefined && isElsewhere(another, this.#keysWhenHealthy())) this.#collision.move()
-    else this.#log.warn(another, 'a later registration has this id: leaving it alone until it is gone')
+    this.#refreshAtMs = Math.min(this.#refreshAtMs, performance.now() + this.#settings.refreshMs)
+    if (this.#collision !== undefined && hasOtherAddress(otherOwner, this.#keysWhenHealthy())) this.#collision.move()
+    else this.#log.warn(otherOwner, 'a later registration has this id: leaving it alone until it is gone')
   }
 
-  async #lookWhetherGone(signal: AbortSignal): Promise<void> {
+  async #resumeIfOwnerGone(signal: AbortSignal): Promise<void> {
     if (!(await this.#keyOwner.isFree(this.#keysWhenHealthy(), signal))) return
     this.#hasYielded = false
     this.#wasOurs = false
     this.#log.warn({ path: this.#keysWhenHealthy()[0]?.path }, 'the later registration is gone: registering again')
   }
 
-  #isWithin({ path, layout }: PlacedKey, signal: AbortSignal): Promise<boolean | undefined> {
+  #containsOurValue({ path, layout }: PlacedKey, signal: AbortSignal): Promise<boolean | undefined> {
     const inside = this.#keysWhenHealthy().find((each) => each.identifiesOwner === true && each.layout === layout)
-    return this.#keyOwner.isWithin(path, inside, signal)
+    return this.#keyOwner.containsOurValue(path, inside, signal)
   }
 
   /** All the keys that the instance may have. */
@@ -368,22 +374,22 @@ export class Registration implements Renewable {
     return keysOf(instance, layouts, { prefix, domain, exposedPort: this.#exposedPort })
   }
 
-  #agreed(): void {
-    this.#outages.answered()
+  #markInSync(): void {
+    this.#outages.succeeded()
     this.#state = this.#hasYielded ? 'yielded' : 'registered'
     this.#error = undefined
-    this.#seenAtMs = performance.now()
+    this.#inSyncAtMs = performance.now()
   }
 
-  #noteFailure(error: ClientError): void {
+  #recordFailure(error: ClientError): void {
     this.#outages.failed(error)
     this.#state = isRefusal(error) ? 'refused' : 'away'
     this.#error = error
   }
 
-  #failed(error: ClientError): number {
+  #backoffAfter(error: ClientError): number {
     this.#failures++
-    this.#noteFailure(error)
-    return backoffMs(this.#failures, Math.min(BACK_OFF_MS_MAX, this.#settings.refreshMs / 2))
+    this.#recordFailure(error)
+    return backoffMs(this.#failures, Math.min(BACKOFF_MS_MAX, this.#settings.refreshMs / 2))
   }
 }

@@ -1,40 +1,38 @@
 /**
- * So many at a time, the others in order.
- *
- * Owns: the counting. An agent with hundreds of instances asks the store through one gate, and runs its checks through another.
+ * A FIFO semaphore with an optional slow start. An agent uses one for store requests and another for health checks.
  */
 
 export class Semaphore {
   readonly #max: number
-  readonly #atFirst: number
+  readonly #initialLimit: number
   readonly #waiting: (() => void)[] = []
   #running = 0
 
   /**
-   * @param max how many may run at a time. How many wait is bounded by those who use it: each waits for one thing.
-   * @param atFirst how many always may. Beyond that, each success lets in two and a failure none, as in TCP's slow start.
+   * @param max The most tasks that run at once. The queue is not limited here, since each caller waits for only one task.
+   * @param initialLimit How many tasks can always run. Beyond that, each success admits two more and a failure none, as in TCP slow start.
    */
-  constructor(max: number, atFirst = max) {
+  constructor(max: number, initialLimit = max) {
     this.#max = max
-    this.#atFirst = atFirst
+    this.#initialLimit = initialLimit
   }
 
-  /** Runs the work when its turn comes; settles as the work does. */
+  /** Runs `work` once a slot is free, and returns its result. */
   async run<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#running >= this.#atFirst) await new Promise<void>((turn) => this.#waiting.push(turn))
+    if (this.#running >= this.#initialLimit) await new Promise<void>((resolve) => this.#waiting.push(resolve))
     else this.#running++
-    let hasWorked = false
+    let succeeded = false
     try {
       const result = await work()
-      hasWorked = true
+      succeeded = true
       return result
     } finally {
       this.#running--
-      this.#fillUpTo(hasWorked ? Math.min(this.#max, this.#running + 2) : this.#atFirst)
+      this.#fillUpTo(succeeded ? Math.min(this.#max, this.#running + 2) : this.#initialLimit)
     }
   }
 
-  /** Places are counted here and not by those who wake, so that nobody who comes new slips in between. */
+  /** Slots are taken here, before the waiters wake, so that a new caller cannot jump the queue. */
   #fillUpTo(limit: number): void {
     while (this.#running < limit && this.#waiting.length > 0) {
       this.#running++

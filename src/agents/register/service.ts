@@ -1,8 +1,7 @@
 /**
- * A service as users describe it, and that description settled.
+ * The options that describe a service, and their validation and defaults, including the default address and id.
  *
- * Owns: defaults and checks of one description; the address and id that are not given. Leaves to others: where descriptions come
- * from (command line, file, containers, programs).
+ * The options come from the command line, a file, a container or a program.
  */
 
 import { hostname } from 'node:os'
@@ -10,21 +9,21 @@ import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, instanceId, parseAddress, serviceName } from '../../catalog/names.ts'
 import { makeInstance, type ServiceInstance } from '../../catalog/record.ts'
 import type { AgentLog } from '../log.ts'
-import { type Check, type CheckOptions, checkOptionsOf, settleCheck } from './checks/check.ts'
-import type { AddressChoice } from './own-address.ts'
-import { isChosen, nextAddress, ownAddress } from './own-address.ts'
+import { type CheckOptions, type HealthCheck, parseCheckText, resolveCheck } from './checks/check.ts'
+import type { AddressFilter } from './own-address.ts'
+import { hasAddressFilter, nextAddress, ownAddress } from './own-address.ts'
 
-/** What is registered. */
+/** A service instance as the user describes it. */
 export interface ServiceOptions {
   readonly name: string
   readonly port: number
-  /** Where others reach it, with a port where that is another one; else this machine's first address that is not loopback. */
+  /** The address that clients use, optionally with a port if that differs from `port`. Default: this machine's first non-loopback address. */
   readonly host?: string
-  /** Instead of `host`: this machine's address on that interface, as `eth1`. */
+  /** Instead of `host`: use this machine's address on this interface, such as `eth1`. */
   readonly interface?: string | undefined
-  /** Instead of `host`: this machine's address in that subnet, as `10.1.0.0/16`. */
+  /** Instead of `host`: use this machine's address in this subnet, such as `10.1.0.0/16`. */
   readonly subnet?: string | undefined
-  /** Else `<host name>:<name>:<port>`. */
+  /** Default: `<host name>:<name>:<port>`. */
   readonly id?: string
   readonly proto?: 'tcp' | 'udp'
   readonly tags?: readonly string[]
@@ -32,83 +31,87 @@ export interface ServiceOptions {
   readonly weight?: number
   readonly priority?: number
   readonly text?: string
-  /** The registrator that registers it. */
+  /** The host name of the registrator that registers the instance. */
   readonly agent?: string
   /** The port within the container. */
   readonly exposedPort?: number
-  /** How to tell whether it is healthy; none: it counts as passing. Text as `http://…`, `/path`, `tcp`, `tcp://host:port`, `cmd:…`. */
+  /** The health check. Without one the instance counts as passing. As text: `http://…`, `/path`, `tcp`, `tcp://host:port` or `cmd:…`. */
   readonly check?: CheckOptions | string
-  /** Its status is told by somebody else. Not beside `check`. */
+  /** The health is reported by an external check. Not to be combined with `check`. */
   readonly checkedElsewhere?: boolean
-  /** Until that is told; `critical`. With a `check`, that has its own. */
+  /** The status until the external check reports. Default: `critical`. A `check` has its own `initialStatus`. */
   readonly initialStatus?: 'passing' | 'critical'
-  /** Name and id may be whatever makes a key; see `NameRules`. */
+  /** Allows any name and id that form a valid key. See `NameRules`. */
   readonly asWritten?: boolean
 }
 
-/** A description with everything settled. Two that are equal as JSON are the same. */
+/** A validated service with all defaults applied. Services are compared by their JSON. */
 export interface Service {
-  /** With the status `passing` and without a date. */
+  /** Its status is `passing`, and `since` is empty. */
   readonly instance: ServiceInstance
-  /** Used if another address has the id. Only for a default id. */
+  /** The id to use if an instance with another address has the default id. Not set for an explicit id. */
   readonly fallbackId?: string
-  /** Another address under its id is taken for this machine's former one, and replaced. If that has a living agent, it moves. */
+  /**
+   * Treat another address under this id as this machine's former one, and overwrite it. If its agent is alive, that agent moves to its
+   * fallback id.
+   */
   readonly replacesOtherAddress?: boolean
   readonly exposedPort: number
-  readonly check: Check | undefined
+  readonly check: HealthCheck | undefined
   readonly checkedElsewhere: boolean
-  /** Until something is known of its health. */
+  /** The status until the first health result. */
   readonly initialStatus: 'passing' | 'critical'
-  /** Where the host is this machine's address: how it was chosen, and the check as it was described. */
-  readonly follows?: AddressChoice & { readonly check: CheckOptions | undefined }
+  /** Set if the host was picked automatically: the address filter and the original check options, to apply again when the address changes. */
+  readonly follows?: AddressFilter & { readonly check: CheckOptions | undefined }
 }
 
 /**
- * Settles a description.
+ * Validates the options and applies the defaults.
  *
- * @param ttl whole seconds. 0: it is permanent, and its id names its own host, since it belongs to no machine of ours
- * @param hostName stands in ids; this machine's unless told otherwise
+ * @param ttl Whole seconds. 0 means permanent, and the default id then contains the service's host instead of `hostName`.
+ * @param hostName Used in the default id. Default: this machine's host name.
  * @throws RegisterError `MUSTER_REGISTER_BAD_INSTANCE`, `MUSTER_REGISTER_BAD_SETTINGS`
  */
-export function settleService(options: ServiceOptions, ttl: number, hostName = hostname()): Service {
+export function resolveService(options: ServiceOptions, ttl: number, hostName = hostname()): Service {
   const { port, exposedPort = port, check, checkedElsewhere = false } = options
   const name = serviceName(options.name, options)
-  if (options.host !== undefined && isChosen(options)) {
+  if (options.host !== undefined && hasAddressFilter(options)) {
     throw new RegisterError(
       'MUSTER_REGISTER_BAD_SETTINGS',
       `give "${name}" a host, or an interface or subnet, not both`,
     )
   }
-  const whole = parseAddress(options.host ?? '')
-  const host = whole?.host ?? options.host?.replace(/^\[(.*)\]$/, '$1') ?? ownAddress(options)
+  const hostAndPort = parseAddress(options.host ?? '')
+  const host = hostAndPort?.host ?? options.host?.replace(/^\[(.*)\]$/, '$1') ?? ownAddress(options)
   const { proto = 'tcp', tags = [], attrs = {}, agent = '', weight, priority, text } = options
-  // A name with slashes makes directories; one of an id would hide the instance from who lists its service.
-  const defaultId = `${ttl === 0 ? host : hostName}:${name.replaceAll('/', '-')}:${ttl === 0 ? (whole?.port ?? port) : port}${proto === 'udp' ? ':udp' : ''}`
+  // Slashes in the name are replaced: in an id they would create directories, which hide the instance from listings of its service.
+  const defaultId = `${ttl === 0 ? host : hostName}:${name.replaceAll('/', '-')}:${ttl === 0 ? (hostAndPort?.port ?? port) : port}${proto === 'udp' ? ':udp' : ''}`
   const id = instanceId(options.id ?? defaultId, options)
   const instance = makeInstance({
-    ...{ name, id, host, port: whole?.port ?? port, proto, tags, attrs, ttl, agent },
+    ...{ name, id, host, port: hostAndPort?.port ?? port, proto, tags, attrs, ttl, agent },
     ...(weight === undefined ? {} : { weight }),
     ...(priority === undefined ? {} : { priority }),
     ...(text === undefined ? {} : { text }),
   })
-  const checkOptions = typeof check === 'string' ? checkOptionsOf(check) : check
-  const settled = checkOptions === undefined ? undefined : settleCheck(checkOptions, instance)
+  const checkOptions = typeof check === 'string' ? parseCheckText(check) : check
+  const resolvedCheck = checkOptions === undefined ? undefined : resolveCheck(checkOptions, instance)
   const mayCollide = options.id === undefined && ttl > 0
   return {
     instance,
-    replacesOtherAddress: options.host === undefined && !isChosen(options),
+    replacesOtherAddress: options.host === undefined && !hasAddressFilter(options),
     ...(mayCollide && { fallbackId: `${id}:${host}${instance.port === port ? '' : `:${instance.port}`}` }),
     exposedPort,
-    check: settled,
+    check: resolvedCheck,
     checkedElsewhere,
-    initialStatus: settled?.initialStatus ?? (checkedElsewhere ? (options.initialStatus ?? 'critical') : 'passing'),
+    initialStatus:
+      resolvedCheck?.initialStatus ?? (checkedElsewhere ? (options.initialStatus ?? 'critical') : 'passing'),
     ...(options.host === undefined
       ? { follows: { interface: options.interface, subnet: options.subnet, check: checkOptions } }
       : {}),
   }
 }
 
-/** The service at the address that this machine has now. Undefined: it stays where it is. */
+/** Returns the service with this machine's new address, or undefined if its address need not change. */
 export function movedService(service: Service, log: AgentLog): Service | undefined {
   const { follows, check } = service
   const host = follows && nextAddress(service.instance.host, follows)
@@ -121,16 +124,16 @@ export function movedService(service: Service, log: AgentLog): Service | undefin
   return {
     ...service,
     instance,
-    check: check && follows?.check && { ...check, target: settleCheck(follows.check, instance).target },
+    check: check && follows?.check && { ...check, target: resolveCheck(follows.check, instance).target },
   }
 }
 
-/** Tells instances of one agent apart. */
+/** The key that identifies an instance within one agent. */
 export function keyOfInstance({ name, id }: Pick<ServiceInstance, 'name' | 'id'>): string {
   return `${name}/${id}`
 }
 
-/** For messages. */
+/** Formats an instance for log and error messages. */
 export function describeInstance(instance: ServiceInstance): string {
   return `${keyOfInstance(instance)} at ${formatAddress(instance)}`
 }

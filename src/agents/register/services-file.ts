@@ -1,14 +1,12 @@
 /**
- * A file of services in YAML, TOML or JSON.
- *
- * Owns: reading it and checking every field. Leaves to others: defaults and bounds (service), following changes (the command).
+ * Reads and validates a file of services in YAML, TOML or JSON. `service.ts` applies the defaults.
  *
  * ```yaml
  * services:
- *   - name: web
- *     port: 8080
- *     tags: [v2]
- *     check: { http: /health, interval: 5s }
+ * - name: web
+ * port: 8080
+ * tags: [v2]
+ * check: { http: /health, interval: 5s }
  * ```
  */
 
@@ -24,14 +22,14 @@ import { readTextFile } from '../../platform/text-file.ts'
 import { parseToml } from '../../platform/toml-text.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
 import type { CheckOptions } from './checks/check.ts'
-import { type AddressChoice, isChosen } from './own-address.ts'
-import { keyOfInstance, type Service, type ServiceOptions, settleService } from './service.ts'
+import { type AddressFilter, hasAddressFilter } from './own-address.ts'
+import { keyOfInstance, resolveService, type Service, type ServiceOptions } from './service.ts'
 
 const SERVICES_MAX = 10_000
 const JSON_TOKENS_MAX = 100 * SERVICES_MAX
 
-/** Fields whose values are text for others to read. */
-const WRITTEN: ReadonlySet<unknown> = new Set(['attrs', 'tags', 'headers'])
+/** Fields whose values are kept exactly as written, even if they look like numbers or booleans. */
+const VERBATIM_FIELDS: ReadonlySet<unknown> = new Set(['attrs', 'tags', 'headers'])
 
 const STRING = v.exactOptional(v.string())
 const NUMBER = v.exactOptional(v.number())
@@ -59,7 +57,7 @@ const CHECK = v.pipe(
     method: STRING,
     headers: STRINGS,
     user: STRING,
-    // A number, a text, or a list of them.
+    // A number, a string, or a list of them.
     status: v.exactOptional(v.pipe(v.unknown(), v.toString())),
     serverName: STRING,
     ca: STRING,
@@ -92,23 +90,23 @@ const SERVICE = closedObject({
 })
 
 /**
- * The services of a file, settled.
+ * Reads the services of a file and applies the defaults.
  *
- * @param ttl whole seconds
- * @param choice for those that say nothing of their address
+ * @param ttl Whole seconds.
+ * @param addressFilter Applies to services without a host, interface or subnet.
  * @throws RegisterError `MUSTER_REGISTER_BAD_FILE`
  */
 export async function readServices(
   path: string,
   ttl: number,
   hostName?: string,
-  choice: AddressChoice = {},
+  addressFilter: AddressFilter = {},
 ): Promise<readonly Service[]> {
   try {
     const services = servicesIn(parse(path, readTextFile(path))).map((options) => {
-      const isPlaced = options.host !== undefined || isChosen(options)
-      return settleService(
-        isPlaced ? options : { ...options, interface: choice.interface, subnet: choice.subnet },
+      const hasOwnAddress = options.host !== undefined || hasAddressFilter(options)
+      return resolveService(
+        hasOwnAddress ? options : { ...options, interface: addressFilter.interface, subnet: addressFilter.subnet },
         ttl,
         hostName,
       )
@@ -128,13 +126,13 @@ function parse(path: string, text: string): unknown {
   const name = path.toLowerCase()
   if (name.endsWith('.toml')) return readToml(text)
   if (name.endsWith('.json')) return readJson(text)
-  // `<<: *common` is of YAML 1.1, and still what people write.
+  // Merge keys (`<<: *common`) belong to YAML 1.1, but are still widely used.
   const document = readYaml(text, { merge: true })
-  keepAsWritten(document)
+  keepScalarsVerbatim(document)
   return document.toJS()
 }
 
-/** The parser draws the place, over several lines. Those may hold the secret of a check, so its error is not kept as the cause. */
+/** The parser's error quotes nearby lines, which may contain a check's secret. So only its first line is kept, and no cause. */
 function readToml(text: string): unknown {
   try {
     return parseToml(text)
@@ -144,7 +142,7 @@ function readToml(text: string): unknown {
   }
 }
 
-/** The same for JSON, whose parser quotes the text around the mistake. */
+/** Parses JSON. The source text that a syntax error quotes is removed, since it may contain a secret. */
 function readJson(text: string): unknown {
   if (new JsonTokens(text).hasMoreThan(JSON_TOKENS_MAX))
     throw new Error(`there are more than ${JSON_TOKENS_MAX} tokens; is it the right file? If so, split it`)
@@ -157,29 +155,29 @@ function readJson(text: string): unknown {
   }
 }
 
-function isWritten(node: unknown): boolean {
-  return isPair(node) && isScalar(node.key) && WRITTEN.has(node.key.value)
+function isVerbatimField(node: unknown): boolean {
+  return isPair(node) && isScalar(node.key) && VERBATIM_FIELDS.has(node.key.value)
 }
 
-/** YAML makes 1.1 of 1.10, 7 of 007, and true of True. */
-function keepAsWritten(document: Document): void {
+/** Keeps the source text of scalars in verbatim fields. YAML would turn 1.10 into 1.1, 007 into 7, and True into true. */
+function keepScalarsVerbatim(document: Document): void {
   visit(document, {
     Scalar: (_, { value, source }, path) => {
-      const isOther = value === null || typeof value === 'number' || typeof value === 'boolean'
-      // A new one: through an alias, the same one may have to be a number elsewhere.
-      return isOther && source !== undefined && path.some(isWritten) ? new Scalar(source) : undefined
+      const isNonString = value === null || typeof value === 'number' || typeof value === 'boolean'
+      // Replace the node instead of changing it, because an alias may use it as a number elsewhere.
+      return isNonString && source !== undefined && path.some(isVerbatimField) ? new Scalar(source) : undefined
     },
   })
 }
 
-/** The same for JSON. */
+/** Parses JSON, and keeps the source text of numbers in verbatim fields. */
 function parseJson(text: string): unknown {
-  const written = new WeakMap<object, Map<string, string>>()
+  const numberSources = new WeakMap<object, Map<string, string>>()
   return JSON.parse(text, function (this: object, key: string, value: unknown, context?: { readonly source?: string }) {
     if (typeof value === 'number' && context?.source !== undefined) {
-      written.set(this, (written.get(this) ?? new Map()).set(key, context.source))
-    } else if (WRITTEN.has(key) && typeof value === 'object' && value !== null) {
-      Object.assign(value, Object.fromEntries(written.get(value) ?? []))
+      numberSources.set(this, (numberSources.get(this) ?? new Map()).set(key, context.source))
+    } else if (VERBATIM_FIELDS.has(key) && typeof value === 'object' && value !== null) {
+      Object.assign(value, Object.fromEntries(numberSources.get(value) ?? []))
     }
     return value
   })

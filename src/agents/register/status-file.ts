@@ -1,14 +1,14 @@
 /**
- * A file that says what the agent knows, for those who cannot ask it.
+ * Writes the agent's status to a file, for programs that cannot query the agent.
  *
- * Owns: writing it when something changed, at once and whole. It shows what is known, store or no store, and is never emptied
- * because of the store. What counts in seconds is left out, so that the file is written only when something happened.
+ * The file is replaced atomically on each change. It shows the local state, so a store outage never empties it. `agreedSecondsAgo` is left
+ * out, or the file would change every second.
  */
 import { replaceFile } from '../../platform/replace-file.ts'
 import type { AgentLog } from '../log.ts'
 import type { Agent } from './agent.ts'
 
-const LOOK_MS = 500
+const POLL_INTERVAL_MS = 500
 
 export class StatusFile {
   readonly #path: string
@@ -22,17 +22,17 @@ export class StatusFile {
     this.#path = path
     this.#agent = agent
     this.#log = log
-    this.#timer = setInterval(() => this.#look(), LOOK_MS)
-    this.#look()
+    this.#timer = setInterval(() => this.#writeIfChanged(), POLL_INTERVAL_MS)
+    this.#writeIfChanged()
   }
 
-  /** Writes no more; what was written last stays. */
+  /** Stops updating the file, and leaves it in place. */
   async close(): Promise<void> {
     clearInterval(this.#timer)
     await this.#writing
   }
 
-  #look(): void {
+  #writeIfChanged(): void {
     const instances = this.#agent.status.map(({ agreedSecondsAgo: _, ...rest }) => rest)
     const text = `${JSON.stringify({ instances }, undefined, 2)}\n`
     if (text === this.#written || this.#writing !== undefined) return
@@ -45,7 +45,7 @@ export class StatusFile {
     } catch (error) {
       this.#log.warn({ err: error, path: this.#path }, 'cannot write the status file')
     }
-    // After a failure too: the next change is the next try.
+    // Set even after a failure, so that the write is retried only at the next change.
     this.#written = text
     this.#writing = undefined
   }

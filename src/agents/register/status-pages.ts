@@ -1,4 +1,4 @@
-/** What this agent shows through `../status-server.ts`. */
+/** The registration agent's `/status` and `/metrics` pages, served by `../status-server.ts`. */
 
 import { RegisterError } from '../../catalog/errors.ts'
 import { parseAddress } from '../../catalog/names.ts'
@@ -8,7 +8,10 @@ import type { Agent } from './agent.ts'
 
 const STATUSES = ['passing', 'warning', 'critical', 'draining']
 
-/** @param address `host:port`, or `:port` for loopback. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS`; what listening throws. */
+/**
+ * @param address `host:port`, or `:port` for loopback.
+ * @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS`, or the error from listening.
+ */
 export async function serveAgentStatus(address: string, agent: Agent): Promise<StatusServer> {
   const port = /^:?(\d+)$/.exec(address)?.[1]
   const at = port === undefined ? parseAddress(address) : { host: '127.0.0.1', port: Number(port) }

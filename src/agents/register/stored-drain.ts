@@ -1,10 +1,8 @@
 /**
- * Whether the store asks for one instance to be drained.
+ * Tracks the drain key of one instance in the store.
  *
- * Owns: reading its key, before anything is registered and whenever the watch says that it differs. Leaves to others: the watch
- * (`drain-watch.ts`), what follows from a drain (announcement).
- *
- * Only linearizable reads count, one after the other. The watch may lag behind them, and would put a drained instance back for a moment.
+ * The key is read before anything is registered, and again whenever `drain-watch.ts` reports a different value. Only these sequential,
+ * linearizable reads change the state. The watch may lag, and would briefly put a drained instance back in service.
  */
 import { drainDirectory } from '../../catalog/drain.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
@@ -13,93 +11,93 @@ import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { AgentContext } from './context.ts'
 import { isRefusal } from './outage-log.ts'
 
-const BACK_OFF_MS_MAX = 5_000
+const BACKOFF_MS_MAX = 5_000
 
 export class StoredDrain {
-  /** Undefined: it is not drained. */
+  /** The reason for the drain. Undefined if the instance is not drained. */
   reason: string | undefined
-  /** Whether the store has answered once. */
+  /** Whether the store has responded to a read at least once. */
   isKnown = false
-  /** Why it has not. */
+  /** The error of the last read, if it failed. */
   error: Error | undefined
   readonly #path: string
-  readonly #around: AgentContext
+  readonly #context: AgentContext
   readonly #onRead: () => void
-  readonly #over = new AbortController()
+  readonly #shutdown = new AbortController()
   readonly #stopFollowing: (() => void) | undefined
-  #isDoubted = false
-  #isUnwanted = false
+  #needsRead = false
+  #needsRemoval = false
   #reading: Promise<void> | undefined
 
-  /** @param onRead Called after each reading, never after `close`. */
-  constructor({ name, id }: ServiceInstance, around: AgentContext, onRead: () => void) {
-    const directory = drainDirectory(around.settings.prefix, name)
+  /** @param onRead Called after each read, but never after `close`. */
+  constructor({ name, id }: ServiceInstance, context: AgentContext, onRead: () => void) {
+    const directory = drainDirectory(context.settings.prefix, name)
     this.#path = `${directory}/${id}`
-    this.#around = around
+    this.#context = context
     this.#onRead = onRead
-    this.#stopFollowing = around.drains?.follow(directory, (values) => {
+    this.#stopFollowing = context.drains?.follow(directory, (values) => {
       if (this.#reading !== undefined || values(this.#path) !== this.reason) void this.read()
     })
     void this.read()
   }
 
-  /** Resolves when the reading that is under way has ended, or is given up by `close`. */
+  /** Resolves when the read in progress has finished, or was cancelled by `close`. */
   async settled(): Promise<void> {
     await this.#reading
   }
 
-  /** Reads the key, and tries until the store answers. */
+  /** Reads the key, and retries until the store responds. */
   read(): Promise<void> {
-    this.#isDoubted = true
-    this.#reading ??= this.#readUntilSure()
+    this.#needsRead = true
+    this.#reading ??= this.#readUntilCurrent()
     return this.#reading
   }
 
-  /** Takes the drain out of the store, and tries until the store answers. Without the right to, the drain stays. */
+  /** Deletes the drain key, and retries until the store responds. Without the permission to delete it, the drain stays. */
   async remove(): Promise<void> {
     if (this.reason === undefined) return
-    this.#isUnwanted = true
+    this.#needsRemoval = true
     await this.read()
   }
 
   async close(): Promise<void> {
     this.#stopFollowing?.()
-    this.#over.abort()
+    this.#shutdown.abort()
     await this.#reading
   }
 
-  async #readUntilSure(): Promise<void> {
-    const { storeGate, outages, settings } = this.#around
-    const { signal } = this.#over
-    for (let failures = 0; this.#isDoubted && !signal.aborted; ) {
+  async #readUntilCurrent(): Promise<void> {
+    const { storeGate, outages, settings } = this.#context
+    const { signal } = this.#shutdown
+    for (let failures = 0; this.#needsRead && !signal.aborted; ) {
       try {
         await storeGate.run(() => this.#readOnce(signal))
       } catch (error) {
         if (signal.aborted) break
         if (!(error instanceof ClientError)) throw error
-        this.#isDoubted = true
+        this.#needsRead = true
         this.error = error
         outages.failed(error)
         failures += 1
-        await pause(backoffMs(failures, Math.min(BACK_OFF_MS_MAX, settings.refreshMs / 2)), signal)
+        await pause(backoffMs(failures, Math.min(BACKOFF_MS_MAX, settings.refreshMs / 2)), signal)
       }
     }
     this.#reading = undefined
   }
 
   async #readOnce(signal: AbortSignal): Promise<void> {
-    this.#isDoubted = false
+    this.#needsRead = false
     try {
-      if (this.#isUnwanted) {
-        await this.#around.store.remove(this.#path, signal)
-        this.#isUnwanted = false
+      if (this.#needsRemoval) {
+        await this.#context.store.remove(this.#path, signal)
+        this.#needsRemoval = false
       }
-      const found = await this.#around.store.read(this.#path, signal)
+      const found = await this.#context.store.read(this.#path, signal)
       this.reason = found?.directory === false ? found.value : undefined
     } catch (error) {
-      // Who may write and not read cannot be drained from elsewhere, and is registered all the same.
+      // An agent without read permission cannot be drained through the store, but still registers its instance.
       if (!isRefusal(error)) throw error
-      this.#isUnwanted = false
+      this.#needsRemoval = false
     }
     this.isKnown = true
     this.error = undefined

@@ -8,7 +8,12 @@ import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, type HostPort, parseAddress } from '../../catalog/names.ts'
 import { parseSeconds } from '../../platform/duration.ts'
 import type { CheckOptions } from '../register/checks/check.ts'
-import { type HttpCheckOptions, headersIn, PEM_START, settleHttp } from '../register/checks/http-target.ts'
+import {
+  type HttpCheckOptions,
+  PEM_START,
+  parseHeaderLines,
+  resolveHttpTarget,
+} from '../register/checks/http-target.ts'
 
 export interface CheckRules {
   /** For services that have no check of their own; undefined: none. */
@@ -120,7 +125,7 @@ function httpOptionsOf(
   const readers: Readonly<Record<string, (text: string) => HttpCheckOptions>> = {
     check_http_method: method,
     check_https_method: method,
-    check_headers: (text) => ({ headers: headersIn(text.split(/\r?\n/)) }),
+    check_headers: (text) => ({ headers: parseHeaderLines(text.split(/\r?\n/)) }),
     check_user: (user) => ({ user }),
     check_status: (status) => ({ status }),
     check_tls_server_name: (serverName) => ({ serverName }),
@@ -136,7 +141,7 @@ function httpOptionsOf(
     if (text === undefined) continue
     try {
       const more = { ...options, ...read(text) }
-      settleHttp(http, more, own)
+      resolveHttpTarget(http, more, own)
       options = more
     } catch (error) {
       if (!(error instanceof RegisterError)) throw error

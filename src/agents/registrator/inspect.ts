@@ -6,7 +6,7 @@
  */
 import { RegisterError } from '../../catalog/errors.ts'
 import type { AgentLog } from '../log.ts'
-import { type Service, settleService } from '../register/service.ts'
+import { resolveService, type Service } from '../register/service.ts'
 import { type Container, isRunning } from './container.ts'
 import type { Engine } from './engine.ts'
 import { type ContainerRules, servicesOf } from './metadata.ts'
@@ -41,7 +41,7 @@ export async function inspectContainer(
   for (const note of notes) log.info({ container: container.Name }, note)
   const settled = services.flatMap((options) => {
     try {
-      return [settleService(options, ttl, rules.hostName)]
+      return [resolveService(options, ttl, rules.hostName)]
     } catch (error) {
       if (!(error instanceof RegisterError)) throw error
       log.warn({ err: error, container: container.Name }, 'not registered')

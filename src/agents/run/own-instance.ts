@@ -2,7 +2,7 @@
 import type { AnnounceSettings } from '../../catalog/settings.ts'
 import { type AgentLog, SILENT } from '../log.ts'
 import { Agent } from '../register/agent.ts'
-import type { Check } from '../register/checks/check.ts'
+import type { HealthCheck } from '../register/checks/check.ts'
 import { clientStore, type KeysClient, requestTimeoutMs } from '../register/client-store.ts'
 import { watchAddresses } from '../register/own-address.ts'
 import { movedService, type Service } from '../register/service.ts'
@@ -21,7 +21,7 @@ export interface OwnInstanceOptions {
 export class OwnInstance implements Disposable {
   readonly agent: Agent
   /** For the supervisor. Its target moves with the machine's address. */
-  readonly check: Check | undefined
+  readonly check: HealthCheck | undefined
   #service: Service | undefined
   readonly #stopWatching = watchAddresses(() => {
     this.#service &&= movedService(this.#service, SILENT) ?? this.#service
@@ -31,7 +31,7 @@ export class OwnInstance implements Disposable {
   constructor({ client, streams, service, settings, shutdownMs, log }: OwnInstanceOptions) {
     // A member that hangs must leave time to ask another before the program is stopped.
     const store = clientStore(client, () =>
-      requestTimeoutMs(this.agent.isUnlisting ? shutdownMs / 2 : settings.refreshMs),
+      requestTimeoutMs(this.agent.isRemovingAddresses ? shutdownMs / 2 : settings.refreshMs),
     )
     this.agent = new Agent({ store, settings, log, shutdownMs, follow: streams.followTogether.bind(streams) })
     this.#service = service

@@ -3,13 +3,13 @@ import { formatAddress } from '../../catalog/names.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { ListingState } from '../../lifecycle/types.ts'
 import type { Agent } from '../register/agent.ts'
-import type { Check } from '../register/checks/check.ts'
+import type { HealthCheck } from '../register/checks/check.ts'
 import { checkName } from '../register/checks/reason.ts'
 import { AGENT_VARIABLE } from './outer-listing.ts'
 import type { Listing } from './supervisor.ts'
 
 /** @param deregisters False: at the end the keys are left to their TTL. @param check The supervisor's, to name it in the record. */
-export function agentListing(agent: Agent, deregisters: boolean, check?: Check): Listing {
+export function agentListing(agent: Agent, deregisters: boolean, check?: HealthCheck): Listing {
   return {
     async show(presence: ListingState) {
       if (presence.kind === 'deregister') return void (await agent.close(deregisters, presence.crash))

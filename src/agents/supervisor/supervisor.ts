@@ -14,7 +14,7 @@ import { printable } from '../../platform/printable.ts'
 import { TIMER_MS_MAX } from '../../platform/sleeper.ts'
 import { writeError } from '../../platform/standard-error.ts'
 import type { AgentLog } from '../log.ts'
-import type { Check, CheckResult } from '../register/checks/check.ts'
+import type { CheckResult, HealthCheck } from '../register/checks/check.ts'
 import { Checker } from '../register/checks/checker.ts'
 import { Semaphore } from '../register/semaphore.ts'
 import { Program, type ProgramOptions, passSignal } from './program.ts'
@@ -39,7 +39,7 @@ export interface SupervisorOptions {
   /** Undefined: something else runs it, and we only judge its health. */
   readonly program?: ProgramOptions | undefined
   readonly settings?: Partial<LifecycleSettings>
-  readonly check?: Check | undefined
+  readonly check?: HealthCheck | undefined
   /** Gets the output of a check that fails. */
   readonly log?: AgentLog
   readonly listing?: Listing | undefined

@@ -4,10 +4,10 @@ import { createServer, request } from 'node:http'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
-import { Agent, type AgentOptions, INSTANCES_MAX } from '../../../src/agents/register/agent.ts'
-import { Control } from '../../../src/agents/register/control.ts'
-import { drainAt, reportsOf, resyncAll } from '../../../src/agents/register/control-client.ts'
-import { type ServiceOptions, settleService } from '../../../src/agents/register/service.ts'
+import { Agent, INSTANCES_MAX, type RegisterAgentOptions } from '../../../src/agents/register/agent.ts'
+import { ControlServer } from '../../../src/agents/register/control.ts'
+import { drainViaAgent, fetchAgentReports, resyncAll } from '../../../src/agents/register/control-client.ts'
+import { resolveService, type ServiceOptions } from '../../../src/agents/register/service.ts'
 import { StatusFile } from '../../../src/agents/register/status-file.ts'
 import { serveAgentStatus } from '../../../src/agents/register/status-pages.ts'
 import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
@@ -15,7 +15,7 @@ import { eventually } from '../../support/eventually.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
-function rig(options: Partial<AgentOptions> = {}) {
+function rig(options: Partial<RegisterAgentOptions> = {}) {
   const store = new FakeKeyStore()
   const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 1_000, ...options })
   onTestFinished(async () => {
@@ -26,13 +26,13 @@ function rig(options: Partial<AgentOptions> = {}) {
 }
 
 function service(name: string, id: string, more: Partial<ServiceOptions> = {}) {
-  return settleService({ name, id, port: 80, host: '10.0.0.5', ...more }, 30)
+  return resolveService({ name, id, port: 80, host: '10.0.0.5', ...more }, 30)
 }
 
 async function controlled() {
   const { store, agent } = rig()
   const folder = join(await scratchDir(), 'run')
-  const control = await Control.open(folder, agent, SILENT, 100)
+  const control = await ControlServer.open(folder, agent, SILENT, 100)
   onTestFinished(() => control?.close())
   return { store, agent, folder, control }
 }
@@ -162,7 +162,7 @@ test('no more drains than so many are remembered', async () => {
 })
 
 test('where it looks first, nothing is announced before the check has looked', async () => {
-  const { store, agent } = rig({ looksFirst: true })
+  const { store, agent } = rig({ checksFirst: true })
   agent.add(service('well', '1', { check: { cmd: 'true', interval: 60 } }))
   agent.add(service('unwell', '2', { check: { cmd: 'false', interval: 60 } }))
   agent.add(service('unchecked', '3'))
@@ -177,12 +177,12 @@ test('drains are told through the socket, to the one agent that has the instance
   const { store, agent, folder } = await controlled()
   agent.replace([service('a', '1'), service('a', '2'), service('b', '3')])
   await agent.settled()
-  expect(await drainAt(folder, 'b', undefined, true)).toMatchObject({ status: 200, body: { status: 'draining' } })
+  expect(await drainViaAgent(folder, 'b', undefined, true)).toMatchObject({ status: 200, body: { status: 'draining' } })
   expect(store.keys.has('/services/b/3')).toBe(false)
-  await expect(drainAt(folder, 'a', undefined, true)).rejects.toThrow(/add the id, one of 1, 2/)
-  await expect(drainAt(folder, 'c', undefined, true)).rejects.toMatchObject({ code: 'MUSTER_REGISTER_NO_AGENT' })
-  await expect(drainAt(folder, 'a', '10.0.0.5:80', true)).rejects.toThrow(/several/)
-  expect((await drainAt(folder, 'b', '3', false)).body['status']).toBe('passing')
+  await expect(drainViaAgent(folder, 'a', undefined, true)).rejects.toThrow(/add the id, one of 1, 2/)
+  await expect(drainViaAgent(folder, 'c', undefined, true)).rejects.toMatchObject({ code: 'MUSTER_REGISTER_NO_AGENT' })
+  await expect(drainViaAgent(folder, 'a', '10.0.0.5:80', true)).rejects.toThrow(/several/)
+  expect((await drainViaAgent(folder, 'b', '3', false)).body['status']).toBe('passing')
   expect(store.keys.has('/services/b/3')).toBe(true)
   expect(await resyncAll(folder)).toBe(1)
 })
@@ -192,8 +192,8 @@ test('a drain while the store is away is promised, and kept when it is back', as
   agent.add(service('a', '1'))
   await agent.settled()
   store.goAway()
-  expect((await drainAt(folder, 'a', '1', true)).status).toBe(202)
-  const [report] = await reportsOf(folder)
+  expect((await drainViaAgent(folder, 'a', '1', true)).status).toBe(202)
+  const [report] = await fetchAgentReports(folder)
   expect(report?.report.instances).toMatchObject([{ name: 'a', status: 'draining', store: 'away', error: 'away' }])
   store.comeBack()
   await eventually('no address', () => !store.keys.has('/services/a/1'))
@@ -209,7 +209,7 @@ test('a request that makes no sense is refused, and the agent goes on', async ()
     asked.once('error', failed).end()
   })
   expect(status).toBe(500)
-  expect(await reportsOf(folder)).toHaveLength(1)
+  expect(await fetchAgentReports(folder)).toHaveLength(1)
 })
 
 test('sockets of the dead are removed, and a folder that others can write to is not used', async () => {
@@ -218,13 +218,13 @@ test('sockets of the dead are removed, and a folder that others can write to is 
   await control?.close()
   expect(await readdir(folder)).toEqual([])
   await writeFile(join(folder, 'agent-1.sock'), '')
-  expect(await reportsOf(folder)).toEqual([])
+  expect(await fetchAgentReports(folder)).toEqual([])
   const open = join(await scratchDir(), 'open')
   await mkdir(open)
   await chmod(open, 0o777)
-  expect(await Control.open(open, agent, SILENT)).toBeUndefined()
+  expect(await ControlServer.open(open, agent, SILENT)).toBeUndefined()
   await writeFile(join(open, 'agent-1.sock'), '')
-  await expect(reportsOf(open)).rejects.toThrow('only this user can write')
+  await expect(fetchAgentReports(open)).rejects.toThrow('only this user can write')
 })
 
 test('only this user can connect to the socket, and an agent that gives no answer is named', async () => {

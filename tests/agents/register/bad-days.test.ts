@@ -5,7 +5,7 @@ import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
 import { clientStore } from '../../../src/agents/register/client-store.ts'
 import { OutageLog } from '../../../src/agents/register/outage-log.ts'
-import { settleService } from '../../../src/agents/register/service.ts'
+import { resolveService } from '../../../src/agents/register/service.ts'
 import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { closedError } from '../../../src/client/transport/failures.ts'
 import { startServer, testClock } from '../../../src/entry/server.ts'
@@ -87,7 +87,7 @@ test('a restarted agent that cannot read what was left calls nothing critical be
     takesOver: true,
   })
   onTestFinished(() => agent.close(false))
-  agent.add(settleService({ ...WEB, port, check: '/' }, 600))
+  agent.add(resolveService({ ...WEB, port, check: '/' }, 600))
   const check = await eventually('a check', () => checks[0])
   check.end()
   expect(JSON.parse(await eventually('a record', () => written[0])).status).toBe('passing')

@@ -4,11 +4,11 @@ import { createServer as createHttp } from 'node:http'
 import { type AddressInfo, createServer as createTcp, type Server } from 'node:net'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { type Check, checkOptionsOf, settleCheck } from '../../../src/agents/register/checks/check.ts'
+import { type HealthCheck, parseCheckText, resolveCheck } from '../../../src/agents/register/checks/check.ts'
 import { Checker } from '../../../src/agents/register/checks/checker.ts'
 import { checkCommand } from '../../../src/agents/register/checks/command-check.ts'
 import { checkHttp } from '../../../src/agents/register/checks/http-check.ts'
-import { Tally } from '../../../src/agents/register/checks/tally.ts'
+import { RiseFallCounter } from '../../../src/agents/register/checks/rise-fall.ts'
 import { checkTcp } from '../../../src/agents/register/checks/tcp-check.ts'
 import { Semaphore } from '../../../src/agents/register/semaphore.ts'
 import { NODE } from '../../support/child.ts'
@@ -31,9 +31,9 @@ function soon(): AbortSignal {
 
 describe('a tally', () => {
   const run = (rise: number, fall: number, initialStatus: 'passing' | 'critical', looks: string): string => {
-    const tally = new Tally({ rise, fall, initialStatus })
+    const tally = new RiseFallCounter({ rise, fall, initialStatus })
     const words = { '+': 'passing', '-': 'critical', '~': 'warning' } as const
-    return [...looks].map((look) => tally.note({ status: words[look as '+'] })[0]).join('')
+    return [...looks].map((look) => tally.record({ status: words[look as '+'] })[0]).join('')
   }
 
   test('passes after so many good looks in a row, and is critical after so many bad ones', () => {
@@ -127,14 +127,14 @@ describe('by a command', () => {
 describe('a checker', () => {
   test('gives a supervisor the reason, and never the output', async () => {
     const { promise, resolve } = Promise.withResolvers()
-    const checker = new Checker(settleCheck({ cmd: 'echo Zq9; exit 3' }, own), new Semaphore(1), undefined, resolve)
+    const checker = new Checker(resolveCheck({ cmd: 'echo Zq9; exit 3' }, own), new Semaphore(1), undefined, resolve)
     onTestFinished(() => checker.close())
     expect(await promise).toEqual({ status: 'critical', output: 'exit status 3', isGood: false })
   })
 
   test('tells of changes only, and nothing after it was closed', async () => {
     const file = join(await scratchDir(), 'well')
-    const check: Check = settleCheck({ cmd: `test -e ${file}`, interval: 0.02, fall: 1 }, own)
+    const check: HealthCheck = resolveCheck({ cmd: `test -e ${file}`, interval: 0.02, fall: 1 }, own)
     const seen: string[] = []
     const checker = new Checker(check, new Semaphore(1), ({ status }) => seen.push(status))
     await eventually('the first reason', () => seen.length === 1)
@@ -155,7 +155,7 @@ describe('what users write', () => {
     ['tcp://[::1]:81', { kind: 'tcp', host: '::1', port: 81 }],
     ['cmd:true', { kind: 'cmd', command: 'true' }],
   ])('%s', (text, target) => {
-    expect(settleCheck(checkOptionsOf(text), own)).toMatchObject({
+    expect(resolveCheck(parseCheckText(text), own)).toMatchObject({
       target,
       intervalMs: 10_000,
       timeoutMs: 5_000,
@@ -173,7 +173,7 @@ describe('what users write', () => {
     { tcp: true, rise: 0 },
     { tcp: true, interval: 0 },
   ])('is refused: %j', (options) => {
-    expect(() => settleCheck(options, own)).toThrow(expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }))
+    expect(() => resolveCheck(options, own)).toThrow(expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }))
   })
 })
 

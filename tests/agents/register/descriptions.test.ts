@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { settleService } from '../../../src/agents/register/service.ts'
+import { resolveService } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
 import { parseRegistry } from '../../../src/agents/registrator/registry-uri.ts'
 import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
@@ -217,7 +217,7 @@ describe('settings', () => {
   })
 
   test('a service without address and id gets those of this machine', () => {
-    const { instance } = settleService({ name: 'dns', port: 53, proto: 'udp' }, 30, 'h1')
+    const { instance } = resolveService({ name: 'dns', port: 53, proto: 'udp' }, 30, 'h1')
     expect(instance.id).toBe('h1:dns:53:udp')
     expect(instance.host).toMatch(/^[0-9a-f.:]+$/)
   })

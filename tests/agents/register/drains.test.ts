@@ -5,7 +5,7 @@ import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
 import { clientStore } from '../../../src/agents/register/client-store.ts'
 import { register } from '../../../src/agents/register/register.ts'
-import { settleService } from '../../../src/agents/register/service.ts'
+import { resolveService } from '../../../src/agents/register/service.ts'
 import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
@@ -18,7 +18,7 @@ test('an instance that turns healthy before its drain was read gets no address',
   store.read = (path) => (path.includes('_drain') ? answer.promise.then(() => read(path)) : read(path))
   const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 5_000 })
   onTestFinished(async () => void (await agent.close(true)))
-  const service = settleService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
+  const service = resolveService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
   agent.add(service)
   agent.add(service, { status: 'passing', reason: '' })
   // Time enough for a write, which this store makes at once.
@@ -34,7 +34,7 @@ test('a local undrain while the store is away removes the stored drain once it i
   store.keys.set('/services/a/_drain/x', 'why')
   const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 5_000 })
   onTestFinished(async () => void (await agent.close(true)))
-  agent.add(settleService({ name: 'a', id: 'x', host: 'h', port: 1 }, 30))
+  agent.add(resolveService({ name: 'a', id: 'x', host: 'h', port: 1 }, 30))
   await agent.settled()
   store.goAway()
   const undrained = agent.drain('a', 'x', false)
@@ -48,7 +48,7 @@ test('the address goes also when the store refuses the record that says why', as
   const store = new FakeKeyStore()
   const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 100 })
   onTestFinished(async () => void (await agent.close(false)))
-  const service = settleService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
+  const service = resolveService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
   agent.add(service, { status: 'passing', reason: '' })
   await agent.settled()
   store.write = () =>
@@ -64,7 +64,7 @@ describeOnStores('a drain in the store', (server) => {
     const follow = client.followTogether.bind(client)
     const agent = new Agent({ store: clientStore(client, 5_000), settings, log: SILENT, shutdownMs: 5_000, follow })
     onTestFinished(async () => void (await agent.close(true)))
-    const add = (name: string): void => agent.add(settleService({ name, id: 'x', host: 'h', port: 1 }, 30))
+    const add = (name: string): void => agent.add(resolveService({ name, id: 'x', host: 'h', port: 1 }, 30))
     const seen = (): string => agent.status.map(({ status, reason }) => `${status} ${reason}`.trim()).join()
     for (const name of ['a', 'b']) add(name)
     await agent.settled()

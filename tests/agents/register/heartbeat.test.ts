@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
-import { settleService } from '../../../src/agents/register/service.ts'
+import { resolveService } from '../../../src/agents/register/service.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
@@ -17,7 +17,7 @@ async function start(count, { refusal = undefined, layouts = ['registrator'], re
   const agent = new Agent({ store, settings, log: SILENT, shutdownMs: 1000 })
   onTestFinished(() => agent.close(false))
   for (let at = 0; at < count; at++)
-    agent.add(settleService({ name: 'web', id: `i${at}`, host: '10.0.0.1', port: 80 + at }, 30))
+    agent.add(resolveService({ name: 'web', id: `i${at}`, host: '10.0.0.1', port: 80 + at }, 30))
   await agent.settled()
   const calls = (name) => store.calls.filter((call) => call.startsWith(name))
   /** All calls from now until there were so many of that name. */

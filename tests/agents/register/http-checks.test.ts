@@ -7,12 +7,12 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { type CheckOptions, checkOptionsOf, settleCheck } from '../../../src/agents/register/checks/check.ts'
+import { type CheckOptions, parseCheckText, resolveCheck } from '../../../src/agents/register/checks/check.ts'
 import { Checker } from '../../../src/agents/register/checks/checker.ts'
 import { checkHttp } from '../../../src/agents/register/checks/http-check.ts'
-import { type HttpCheckOptions, settleHttp } from '../../../src/agents/register/checks/http-target.ts'
+import { type HttpCheckOptions, resolveHttpTarget } from '../../../src/agents/register/checks/http-target.ts'
 import { Semaphore } from '../../../src/agents/register/semaphore.ts'
-import { settleService } from '../../../src/agents/register/service.ts'
+import { resolveService } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
 import { checkOf } from '../../../src/agents/registrator/check-labels.ts'
 import { TestAuthority } from '../../support/certificates.ts'
@@ -26,7 +26,7 @@ async function serve(server: Server) {
   onTestFinished(() => void server.close())
   const own = { host: '127.0.0.1', port: (server.address() as AddressInfo).port }
   const look = (http: string, options: HttpCheckOptions = {}) =>
-    checkHttp(settleHttp(http, options, own), new AbortController().signal)
+    checkHttp(resolveHttpTarget(http, options, own), new AbortController().signal)
   return { own, look }
 }
 
@@ -79,7 +79,7 @@ test.each<[CheckOptions | string, RegExp]>([
   [{ http: '/', ca: '/no/such/file' }, /cannot read the CA/],
   [{ tcp: true, status: 200 }, /for HTTP checks/],
 ])('%j is refused, and no secret is repeated', (check, message) => {
-  const settle = () => settleCheck(typeof check === 'string' ? checkOptionsOf(check) : check, NOWHERE)
+  const settle = () => resolveCheck(typeof check === 'string' ? parseCheckText(check) : check, NOWHERE)
   expect(settle).toThrow(message)
   expect(settle).not.toThrow(/SECRET/)
 })
@@ -96,7 +96,7 @@ test('a file and the labels of a container take the same options', async () => {
   }
   const rules = { checkDefault: undefined, deregisterAfter: undefined, allowsCommands: false }
   const notes: string[] = []
-  expect(settleCheck(checkOf(labels, NOWHERE, rules, notes) ?? {}, NOWHERE)).toEqual(service?.check)
+  expect(resolveCheck(checkOf(labels, NOWHERE, rules, notes) ?? {}, NOWHERE)).toEqual(service?.check)
   expect(service?.check?.target).toMatchObject({
     url: 'https://127.0.0.1:1/h',
     headers: { 'x-v': '1.10' },
@@ -121,7 +121,7 @@ test.each([
 })
 
 test('the address is that of an interface or in a subnet, and a choice that nothing fits lists what there is', () => {
-  const hostOf = (choice: object): string => settleService({ name: 'web', port: 1, ...choice }, 30).instance.host
+  const hostOf = (choice: object): string => resolveService({ name: 'web', port: 1, ...choice }, 30).instance.host
   expect([hostOf({ interface: 'lo' }), hostOf({ subnet: '127.0.0.0/8' })]).toEqual(['127.0.0.1', '127.0.0.1'])
   expect(() => hostOf({ interface: 'lo', subnet: '203.0.113.0/24' })).toThrow(
     /no address on "lo" in 203.*127\.0\.0\.1 on lo/,
@@ -140,7 +140,7 @@ test('a reason is told when it changes, and ever more seldom if it always does',
   )
   const told: { reason: string; atMs: number }[] = []
   const checker = new Checker(
-    settleCheck({ http: '/', interval: 0.01, timeout: 10 }, own),
+    resolveCheck({ http: '/', interval: 0.01, timeout: 10 }, own),
     new Semaphore(1),
     ({ reason }) => {
       told.push({ reason, atMs: performance.now() })

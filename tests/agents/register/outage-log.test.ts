@@ -9,16 +9,16 @@ test('an outage is one line, and its end another, once nothing has failed for a 
   const lines: string[] = []
   const take = (_: object, line: string): void => void lines.push(line)
   const outages = new OutageLog({ debug: take, info: take, warn: take })
-  outages.answered()
+  outages.succeeded()
   vi.advanceTimersByTime(10_000)
   for (let at = 0; at < 3; at++) {
     outages.failed(new Error('away'))
-    outages.answered()
+    outages.succeeded()
     vi.advanceTimersByTime(500)
   }
   expect(lines).toEqual([expect.stringContaining('is unreachable')])
   vi.advanceTimersByTime(2_000)
-  outages.answered()
-  outages.answered()
+  outages.succeeded()
+  outages.succeeded()
   expect(lines).toEqual([expect.anything(), 'the store answers again'])
 })

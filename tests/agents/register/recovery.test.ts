@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
 import { clientStore } from '../../../src/agents/register/client-store.ts'
-import { settleService } from '../../../src/agents/register/service.ts'
+import { resolveService } from '../../../src/agents/register/service.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { eventually, NEVER_MS } from '../../support/eventually.ts'
@@ -22,7 +22,7 @@ async function start(count, layouts = ['registrator']) {
   const agent = new Agent({ store, settings, log: SILENT, shutdownMs: NEVER_MS })
   onTestFinished(() => agent.close(false))
   for (let at = 0; at < count; at++)
-    agent.add(settleService({ name: 'web', id: `i${at}`, host: '10.0.0.1', port: 80 }, 30))
+    agent.add(resolveService({ name: 'web', id: `i${at}`, host: '10.0.0.1', port: 80 }, 30))
   await agent.settled()
   // A renewal that began earlier lacks some of them.
   const renew = vi.spyOn(store, 'renew')

@@ -13,7 +13,7 @@ import {
 describe('registering', () => {
   test('writes the record before the address, and removes it after', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     expect(store.calls).toEqual([`write ${META}`, `write ${ADDRESS}`])
     expect(await registration.close(true, 1_000)).toBe(true)
@@ -23,12 +23,12 @@ describe('registering', () => {
 
   test('says that the instance is draining before it takes the address away, and brings it back', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
-    registration.want({ ...api, status: 'draining' })
+    registration.setDesired({ ...api, status: 'draining' })
     await registration.settled()
     expect(store.calls.slice(2)).toEqual([`read ${META}`, `write ${META}`, `remove ${ADDRESS}`])
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     expect(store.keys.get(ADDRESS)).toBe('10.0.0.5:80')
     expect(store.keys.get(META)).toBe(renderRecord(api))
@@ -37,7 +37,7 @@ describe('registering', () => {
   test('goes on for ever while the store is away, and registers when it is back', async () => {
     const { store, registration } = rig()
     store.goAway()
-    registration.want(api)
+    registration.setDesired(api)
     await eventually('several tries', () => store.calls.length >= 4)
     expect(registration.state).toBe('away')
     expect(registration.error?.message).toBe('away')
@@ -50,7 +50,7 @@ describe('registering', () => {
   test('writes again what may not have arrived', async () => {
     const { store, registration } = rig()
     store.losesAnswersOf = 'write'
-    registration.want(api)
+    registration.setDesired(api)
     await eventually('a second try', () => store.calls.filter((call) => call === `write ${META}`).length >= 2)
     store.losesAnswersOf = undefined
     await registration.settled()
@@ -60,7 +60,7 @@ describe('registering', () => {
   test('removes at the end what may have arrived', async () => {
     const { store, registration } = rig()
     store.losesAnswersOf = 'write'
-    registration.want(api)
+    registration.setDesired(api)
     await eventually('a try', () => store.calls.length >= 1)
     store.losesAnswersOf = undefined
     await registration.close(true, 1_000)
@@ -69,7 +69,7 @@ describe('registering', () => {
 
   test('leaves alone what a successor has written under the same id', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     store.keys.set(ADDRESS, '10.0.0.5:81')
     await registration.close(true, 1_000)
@@ -78,7 +78,7 @@ describe('registering', () => {
 
   test('ends in time when the store is away', async () => {
     const { store, registration } = rig()
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     store.goAway()
     expect(await registration.close(true, 300)).toBe(false)
@@ -89,7 +89,7 @@ describe('registering', () => {
 describe('heartbeats', () => {
   test('refresh both keys and write nothing', async () => {
     const { store, registration } = rig()
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     await eventually('three beats', () => store.calls.filter((call) => call === `refresh ${ADDRESS}`).length >= 3)
     expect(store.calls.filter((call) => call === `refresh ${META}`).length).toBeGreaterThanOrEqual(3)
@@ -98,7 +98,7 @@ describe('heartbeats', () => {
 
   test.each([META, ADDRESS])('register again in order when %s is gone', async (path) => {
     const { store, registration } = rig()
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     store.keys.delete(path)
     await eventually('it is back', () => store.writes.length >= 4)
@@ -108,7 +108,7 @@ describe('heartbeats', () => {
 
   test('take back what somebody else wrote over', async () => {
     const { store, registration } = rig()
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     store.keys.set(ADDRESS, 'nonsense')
     await eventually('the address', () => store.keys.get(ADDRESS) === '10.0.0.5:80')
@@ -116,11 +116,11 @@ describe('heartbeats', () => {
 
   test('go on while something else cannot be written', async () => {
     const { store, registration } = rig()
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     const write = store.write.bind(store)
     store.write = (path, value, ttl) => (path === META ? Promise.reject(failure()) : write(path, value, ttl))
-    registration.want({ ...api, tags: ['new'] })
+    registration.setDesired({ ...api, tags: ['new'] })
     const before = store.calls.length
     await eventually(
       'beats',
@@ -136,7 +136,7 @@ describe('heartbeats', () => {
       const found = await refresh(path)
       return found && { ...found, isEmptied: true }
     }
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     await eventually('writes instead', () => store.writes.filter((call) => call === `write ${ADDRESS}`).length >= 4)
     expect(store.calls.filter((call) => call.startsWith('refresh ')).length).toBe(2)
@@ -149,7 +149,7 @@ describe('heartbeats', () => {
   test('keep a directory alive, not what is in it', async () => {
     const { store, registration } = rig({ layouts: ['traefik1'] })
     const directory = '/traefik/backends/api/servers/h:api:80'
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     expect(store.calls).toEqual([
       `mkdir ${directory}`,
@@ -164,7 +164,7 @@ describe('heartbeats', () => {
 
   test('leave what belongs to all instances to its TTL', async () => {
     const { store, registration } = rig({ layouts: ['backends', 'vulcand'] })
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     expect(await registration.close(true, 1_000)).toBe(true)
     expect([...store.keys.keys()]).toEqual(['/backends/api/port', '/vulcand/backends/api/backend'])
@@ -174,7 +174,7 @@ describe('heartbeats', () => {
 describe('comparing with the store', () => {
   test('is quiet when nothing differs', async () => {
     const { store, registration } = rig({ refreshMs: 100_000, resyncMs: 10 })
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     await eventually('three comparisons', () => store.calls.filter((call) => call === `read ${ADDRESS}`).length >= 3)
     expect(store.writes.length).toBe(2)
@@ -182,7 +182,7 @@ describe('comparing with the store', () => {
 
   test('writes what is missing, and only that', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
-    registration.want(api)
+    registration.setDesired(api)
     await registration.settled()
     store.keys.delete(ADDRESS)
     registration.resync()
@@ -192,7 +192,7 @@ describe('comparing with the store', () => {
 
   test('removes an address of ours that came late, and no other', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
-    registration.want({ ...api, status: 'draining' })
+    registration.setDesired({ ...api, status: 'draining' })
     await registration.settled()
     store.keys.set(ADDRESS, '10.0.0.5:80')
     registration.resync()

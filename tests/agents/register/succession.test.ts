@@ -18,7 +18,7 @@ function refuses(store: FakeKeyStore, ...names: readonly string[]): void {
 
 async function registered(times: Parameters<typeof registrationRig>[0] = {}) {
   const rig = registrationRig(times)
-  rig.registration.want(API)
+  rig.registration.setDesired(API)
   await rig.registration.settled()
   return rig
 }
@@ -27,13 +27,13 @@ describe('a later registration under the same id', () => {
   test('wins: the older one says so once, writes no more, and removes nothing at its end', async () => {
     const { store, registration, lines } = await registered()
     const newer = registrationRig({ store })
-    newer.registration.want(NEWER)
+    newer.registration.setDesired(NEWER)
     await eventually('it yields', () => registration.state === 'yielded')
     expect(lines.filter((line) => line.startsWith('a later registration has this id'))).toHaveLength(1)
     store.calls.length = 0
     const looks = () => store.calls.filter((call) => call === `read ${API_META}`).length
     await eventually('it looks again and again', () => looks() >= 3)
-    registration.want({ ...API, status: 'critical' })
+    registration.setDesired({ ...API, status: 'critical' })
     await registration.settled()
     expect(await registration.close(true, 1_000)).toBe(true)
     expect(store.writes).toEqual([])
@@ -51,7 +51,7 @@ describe('a later registration under the same id', () => {
       store.keys.set(API_META, renderRecord(NEWER))
       store.calls.length = 0
       if (what === 'closing') expect(await registration.close(true, 1_000)).toBe(true)
-      else registration.want({ ...API, status: 'draining' })
+      else registration.setDesired({ ...API, status: 'draining' })
       await registration.settled()
       expect(store.writes).toEqual([])
       expect(store.keys.get(API_META)).toBe(renderRecord(NEWER))
@@ -86,17 +86,17 @@ describe('a later registration under the same id', () => {
 
   test('wins when it came while the older one had no address', async () => {
     const { store, registration } = await registered({ layouts: ['json'] })
-    registration.want({ ...API, status: 'critical' })
+    registration.setDesired({ ...API, status: 'critical' })
     await registration.settled()
     store.keys.set(API_ADDRESS, renderRecord(NEWER))
-    registration.want(API)
+    registration.setDesired(API)
     await eventually('it yields', () => registration.state === 'yielded')
     expect(store.keys.get(API_ADDRESS)).toBe(renderRecord(NEWER))
   })
 
   test('is none where a write of our own came late, or where somebody emptied the record', async () => {
     const { store, registration } = await registered()
-    registration.want({ ...API, tags: ['b'] })
+    registration.setDesired({ ...API, tags: ['b'] })
     await registration.settled()
     for (const value of [renderRecord(API), '']) {
       store.keys.set(API_META, value)
@@ -138,7 +138,7 @@ test('only so many values are remembered as our own', async () => {
   const { store, registration } = registrationRig({ refreshMs: 100_000 })
   const tagged = (at: number) => ({ ...API, tags: [`${at}`] })
   for (let at = 0; at <= 16; at++) {
-    registration.want(tagged(at))
+    registration.setDesired(tagged(at))
     await registration.settled()
   }
   store.keys.set(API_META, renderRecord(tagged(1)))
@@ -155,7 +155,7 @@ describe('the directory of a server in Traefik', () => {
     store.keys.set(`${TRAEFIK}/url`, 'http://10.0.0.5:81')
     store.calls.length = 0
     if (what === 'closing') await registration.close(true, 1_000)
-    else registration.want({ ...API, status: 'draining' })
+    else registration.setDesired({ ...API, status: 'draining' })
     await registration.settled()
     expect(store.writes).toEqual([])
     expect(store.keys.get(`${TRAEFIK}/url`)).toBe('http://10.0.0.5:81')
@@ -163,7 +163,7 @@ describe('the directory of a server in Traefik', () => {
 
   test('is not taken for one of ours that came late unless it has our address', async () => {
     const { store, registration } = registrationRig({ layouts: ['traefik1'], refreshMs: 100_000 })
-    registration.want({ ...API, status: 'draining' })
+    registration.setDesired({ ...API, status: 'draining' })
     await registration.settled()
     for (const [url, stays] of [
       ['http://10.0.0.5:81', true],
@@ -183,7 +183,7 @@ describe('a key that the store refuses', () => {
   test('keeps no other layout from being announced, kept alive and removed, and is told once', async () => {
     const { store, registration, lines } = registrationRig({ layouts: ['skydns2', 'registrator'] })
     refuses(store, 'write /skydns')
-    registration.want(API)
+    registration.setDesired(API)
     await eventually('three tries', () => store.calls.filter((call) => call === `write ${SKYDNS}`).length >= 3)
     expect(store.keys.get(API_ADDRESS)).toBe('10.0.0.5:80')
     expect(registration.state).toBe('refused')
@@ -221,7 +221,7 @@ describe('a key that the store refuses', () => {
 
   test('may be one where a directory is in the way: nothing is removed, and nothing ends', async () => {
     const { store, registration } = registrationRig({ refreshMs: 100_000 })
-    registration.want({ ...API, status: 'draining' })
+    registration.setDesired({ ...API, status: 'draining' })
     await registration.settled()
     store.keys.set(API_ADDRESS, undefined)
     store.calls.length = 0
@@ -234,9 +234,9 @@ describe('a key that the store refuses', () => {
 
 test('a port within the container that changes is told to all instances', async () => {
   const { store, registration } = registrationRig({ layouts: ['backends'] })
-  registration.want(API, 8080)
+  registration.setDesired(API, 8080)
   await registration.settled()
-  registration.want(API, 9090)
+  registration.setDesired(API, 9090)
   await registration.settled()
   expect(store.keys.get('/backends/api/port')).toBe('9090')
 })

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { type AgentLog, SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
 import type { KeyStore } from '../../../src/agents/register/ports.ts'
-import { settleService } from '../../../src/agents/register/service.ts'
+import { resolveService } from '../../../src/agents/register/service.ts'
 import { HostLock } from '../../../src/agents/registrator/host-lock.ts'
 import { removeStale } from '../../../src/agents/registrator/stale-entries.ts'
 import { makeInstance, renderRecord } from '../../../src/catalog/record.ts'
@@ -88,7 +88,7 @@ test('after a kill -9 the next one has the name, and announces all, before any e
   store.expires = true
   const settings = resolveAnnounceOptions({})
   const services = Array.from({ length: 100 }, (_, at) => {
-    return settleService({ name: 'web', id: `h1:${at}`, host: '10.0.0.5', port: 1 + at, agent: 'h1' }, settings.ttl)
+    return resolveService({ name: 'web', id: `h1:${at}`, host: '10.0.0.5', port: 1 + at, agent: 'h1' }, settings.ttl)
   })
   const start = (process: KeyStore) => {
     const agent = new Agent({ store: process, settings, log: SILENT, shutdownMs: 1_000 })
@@ -130,7 +130,7 @@ test("only a registrator's own stale entries are removed", async () => {
   const store = new FakeKeyStore()
   const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 1_000 })
   onTestFinished(async () => void (await agent.close(false)))
-  agent.add(settleService({ name: 'web', id: 'h1:live:80', host: '10.0.0.5', port: 80, agent: 'h1' }, 30))
+  agent.add(resolveService({ name: 'web', id: 'h1:live:80', host: '10.0.0.5', port: 80, agent: 'h1' }, 30))
   await agent.settled()
   const record = (id: string, by: string): string =>
     renderRecord(makeInstance({ name: 'web', id, host: '10.0.0.5', port: 1, ttl: 30, agent: by }))

@@ -1,7 +1,7 @@
 /** The two connections of `muster run`: many readers on one stream, and requests that get past a member that hangs. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
-import { settleService } from '../../../src/agents/register/service.ts'
+import { resolveService } from '../../../src/agents/register/service.ts'
 import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
 import { SharedStream } from '../../../src/agents/run/shared-stream.ts'
 import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
@@ -59,7 +59,7 @@ test('a request times out while it waits behind one that hangs', async () => {
 
 test('unlisting gives one member only a part of its time', async () => {
   const { client } = await startRenderRig()
-  const service = settleService({ name: 'web', host: '10.0.0.7', port: 80 }, 30)
+  const service = resolveService({ name: 'web', host: '10.0.0.7', port: 80 }, 30)
   const parts = {
     client,
     streams: new SharedStream(client),

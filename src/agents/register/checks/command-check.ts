@@ -1,16 +1,14 @@
 /**
- * A look by a command: what is its exit status.
- *
- * Owns: what the end of a run means for the check. Leaves to others: the run (`platform/shell-command.ts`).
+ * A health probe that runs a shell command and checks its exit status.
  */
 import { type PublicReason, publicReason, trustedReason } from '../../../platform/public-reason.ts'
 import { runShell, type ShellOutcome } from '../../../platform/shell-command.ts'
 import type { CheckResult } from './check.ts'
 
-/** Characters of its output that are kept, the last ones; the rest is read and dropped. */
+/** How much of the end of the output is kept. The rest is read and dropped. */
 const OUTPUT_CHARS_MAX = 1_024
 
-/** Runs once. Never rejects. */
+/** Runs the command once. Never rejects. */
 export async function checkCommand(command: string, signal: AbortSignal): Promise<CheckResult> {
   const options = { signal, name: command, outputCharsMax: OUTPUT_CHARS_MAX, mayStartDaemons: false }
   const { end, output } = await runShell(command, options)
@@ -18,10 +16,10 @@ export async function checkCommand(command: string, signal: AbortSignal): Promis
   return { status: 'critical', reason: reasonFor(end, signal.aborted), output: 'why' in end ? end.why : output }
 }
 
-function reasonFor(end: ShellOutcome, isLate: boolean): PublicReason {
+function reasonFor(end: ShellOutcome, timedOut: boolean): PublicReason {
   if (end.kind === 'stuck') return publicReason`timed out, and cannot be killed`
   if (end.kind === 'refused') return publicReason`not started: too many earlier runs cannot be killed`
   if (end.kind !== 'exited') return publicReason`cannot be started`
-  if (isLate) return publicReason`timed out`
+  if (timedOut) return publicReason`timed out`
   return end.code === null ? trustedReason(`${end.by}`) : publicReason`exit status ${end.code}`
 }

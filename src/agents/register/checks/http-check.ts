@@ -1,8 +1,8 @@
 /**
- * A look over HTTP: does the service answer, and with what status.
+ * A health probe that sends an HTTP request and checks the status code.
  *
- * Owns: one request. Each goes over a connection of its own, as a new client's would. The body is never told: a health page may repeat the
- * request, with its secrets.
+ * Each probe opens a new connection, as a new client would. The body is never reported, because a health page may echo the request and its
+ * secrets.
  */
 
 import { once } from 'node:events'
@@ -15,13 +15,13 @@ import { verifyingOptions } from '../../../platform/tls-trust.ts'
 import type { CheckResult } from './check.ts'
 import type { HttpTarget } from './http-target.ts'
 
-/** Bytes of the body that are read, so that the service can finish its answer; the rest is cut off. */
+/** Up to this much of the body is read, so that the service can finish its response. Then the connection is closed. */
 const BODY_BYTES_MAX = 64 * 1024
 
-/** Asks once. Never rejects. Redirects are not followed: whoever sends one is alive. */
+/** Sends one request. Never rejects. Redirects are not followed, since a service that sends one is alive. */
 export async function checkHttp(target: HttpTarget, signal: AbortSignal): Promise<CheckResult> {
   try {
-    const code = await statusOf(target, signal)
+    const code = await fetchStatus(target, signal)
     const passes = target.statuses?.some(([first, last]) => code >= first && code <= last) ?? code < 400
     return { status: passes ? 'passing' : code === 429 ? 'warning' : 'critical', reason: publicReason`status ${code}` }
   } catch (error) {
@@ -29,7 +29,7 @@ export async function checkHttp(target: HttpTarget, signal: AbortSignal): Promis
   }
 }
 
-async function statusOf(target: HttpTarget, signal: AbortSignal): Promise<number> {
+async function fetchStatus(target: HttpTarget, signal: AbortSignal): Promise<number> {
   const { method = 'GET', serverName } = target
   const url = Object.assign(new URL(target.url), { username: '', password: '' })
   const host = serverName === undefined ? {} : { host: url.port === '' ? serverName : `${serverName}:${url.port}` }
@@ -38,7 +38,7 @@ async function statusOf(target: HttpTarget, signal: AbortSignal): Promise<number
   const request =
     url.protocol === 'https:' ? https.request(url, { ...options, ...tlsOf(target) }) : http.request(url, options)
   try {
-    // It stays: a connection that is cut off may still have something to say.
+    // The error listener stays attached, because a destroyed connection can still emit errors.
     request.on('error', () => {}).end()
     const [response] = (await once(request, 'response', { signal })) as [IncomingMessage]
     await skipBody(response)
@@ -55,7 +55,7 @@ function tlsOf({ serverName, ca, skipVerify }: HttpTarget): RequestOptions {
   return { ...name, ...verifyingOptions({ ca }) }
 }
 
-/** The status is what counts, also when the body breaks off. */
+/** Reads and discards the body. Errors are ignored, since only the status code counts. */
 function skipBody(response: IncomingMessage): Promise<void> {
   return new Promise((done) => {
     let bytes = 0
@@ -67,8 +67,8 @@ function skipBody(response: IncomingMessage): Promise<void> {
   })
 }
 
-function failureOf(error: unknown, isLate: boolean): Diagnosis {
-  if (isLate) return { reason: publicReason`no answer in time` }
+function failureOf(error: unknown, timedOut: boolean): Diagnosis {
+  if (timedOut) return { reason: publicReason`no answer in time` }
   if (!isUnknownCa(error)) return diagnosisOf(error)
   return {
     reason: publicReason`its certificate is signed by an unknown CA: give that CA with --check-ca, or as the check's ca`,

@@ -1,7 +1,7 @@
 /**
- * The request of an HTTP check, settled.
+ * Validates the options of an HTTP check and builds its request.
  *
- * Owns: its options and their mistakes. No message repeats a URL, a header's value or a login: any of them may hold a secret.
+ * Error messages never quote a URL, a header value or a login, since any of them may contain a secret.
  */
 import { X509Certificate } from 'node:crypto'
 import { validateHeaderName, validateHeaderValue } from 'node:http'
@@ -10,32 +10,32 @@ import { RegisterError } from '../../../catalog/errors.ts'
 import { formatAddress, type HostPort } from '../../../catalog/names.ts'
 import { readTextFile } from '../../../platform/text-file.ts'
 
-/** What an HTTP check takes beside its URL. With one of the last three, a bare path is asked for over HTTPS. */
+/** The options of an HTTP check other than its URL. With `serverName`, `ca` or `skipVerify`, a bare path is requested over HTTPS. */
 export interface HttpCheckOptions {
-  /** `GET`. */
+  /** Default: `GET`. */
   readonly method?: string
   readonly headers?: Readonly<Record<string, string>>
-  /** `USER:PASSWORD`, for a basic login. The URL may hold it instead. */
+  /** `USER:PASSWORD` for basic authentication. The URL may contain it instead. */
   readonly user?: string
-  /** The statuses that pass, as `204` or `200-299,401`. Without it 2xx and 3xx pass. 429 warns unless it is listed. */
+  /** The status codes that pass, such as `204` or `200-299,401`. Default: 2xx and 3xx. 429 is a warning unless it is listed. */
   readonly status?: string | number
   /** The name that the certificate must have. It is also sent as `Host`. */
   readonly serverName?: string
   /** The CA that signed the certificate: a file, or the PEM text itself. */
   readonly ca?: string
-  /** Takes any certificate. */
+  /** Accepts any certificate. */
   readonly skipVerify?: boolean
 }
 
-/** Fields that were not asked for are missing. */
+/** A validated HTTP check. Options that were not given are omitted. */
 export interface HttpTarget {
   readonly kind: 'http'
-  /** As it was written. A login in it is among the headers too. */
+  /** The URL as the user wrote it. Credentials in it are also in `headers`. */
   readonly url: string
   readonly method?: string
   /** Names in lower case. */
   readonly headers?: Readonly<Record<string, string>>
-  /** Ranges, with both ends. */
+  /** Inclusive ranges of status codes that pass. */
   readonly statuses?: readonly (readonly [number, number])[]
   readonly serverName?: string
   /** PEM. */
@@ -51,21 +51,22 @@ export const HTTP_OPTIONS = [
 export const PEM_START = '-----BEGIN CERTIFICATE-----'
 
 /** @param http A URL, or a path at the instance's own address. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
-export function settleHttp(http: string, options: HttpCheckOptions, own: HostPort): HttpTarget {
+export function resolveHttpTarget(http: string, options: HttpCheckOptions, instanceAddress: HostPort): HttpTarget {
   const { method, status, serverName, ca, skipVerify = false } = options
   const wantsTls = serverName !== undefined || ca !== undefined || skipVerify
-  const url = http.startsWith('/') ? `${wantsTls ? 'https' : 'http'}://${formatAddress(own)}${http}` : http
+  const url = http.startsWith('/') ? `${wantsTls ? 'https' : 'http'}://${formatAddress(instanceAddress)}${http}` : http
   const parsed = /^https?:\/\//.test(url) ? URL.parse(url) : null
-  if (parsed === null) throw wrong('the target of an HTTP check is neither a URL nor a path')
+  if (parsed === null) throw badSettingsError('the target of an HTTP check is neither a URL nor a path')
   if (wantsTls && parsed.protocol === 'http:') {
-    throw wrong('a server name, a CA or skipping verification needs a check with https://')
+    throw badSettingsError('a server name, a CA or skipping verification needs a check with https://')
   }
-  if (skipVerify && ca !== undefined) throw wrong('a check cannot both have a CA and skip verification: choose one')
+  if (skipVerify && ca !== undefined)
+    throw badSettingsError('a check cannot both have a CA and skip verification: choose one')
   if (serverName !== undefined && !/^(?![\d.]+$)[\w.-]+$/.test(serverName)) {
-    throw wrong('the server name of a check must be a host name, without a port')
+    throw badSettingsError('the server name of a check must be a host name, without a port')
   }
   if (method !== undefined && !/^(?!connect$)[a-z-]+$/i.test(method)) {
-    throw wrong('the method of a check is not valid: expected one such as GET, HEAD or POST')
+    throw badSettingsError('the method of a check is not valid: expected one such as GET, HEAD or POST')
   }
   const headers = headersOf(options, parsed)
   return {
@@ -80,11 +81,11 @@ export function settleHttp(http: string, options: HttpCheckOptions, own: HostPor
 }
 
 /** Reads lines of `Name: value`. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
-export function headersIn(lines: readonly string[]): Readonly<Record<string, string>> {
+export function parseHeaderLines(lines: readonly string[]): Readonly<Record<string, string>> {
   const headers = new Map<string, string>()
   for (const line of lines) {
     const colon = line.indexOf(':')
-    if (colon < 1) throw wrong('a header of a check is not valid: expected "Name: value"')
+    if (colon < 1) throw badSettingsError('a header of a check is not valid: expected "Name: value"')
     const [name, value] = [line.slice(0, colon).trim().toLowerCase(), line.slice(colon + 1).trim()]
     headers.set(name, headers.has(name) ? `${headers.get(name)}, ${value}` : value)
   }
@@ -98,7 +99,7 @@ function headersOf({ headers = {}, user }: HttpCheckOptions, url: URL): Readonly
       validateHeaderName(name)
       validateHeaderValue(name, value)
     } catch {
-      throw wrong('a header of a check has a character that HTTP does not allow there')
+      throw badSettingsError('a header of a check has a character that HTTP does not allow there')
     }
     all.set(name.toLowerCase(), value)
   }
@@ -106,9 +107,9 @@ function headersOf({ headers = {}, user }: HttpCheckOptions, url: URL): Readonly
   const [login, ...more] = [user, inUrl].filter((each) => each !== undefined)
   if (login === undefined) return Object.fromEntries(all)
   if (more.length > 0 || all.has('authorization')) {
-    throw wrong('a check has two logins: keep the one in the URL, the user, or the header Authorization')
+    throw badSettingsError('a check has two logins: keep the one in the URL, the user, or the header Authorization')
   }
-  if (!login.includes(':')) throw wrong('the user of a check has no password: expected USER:PASSWORD')
+  if (!login.includes(':')) throw badSettingsError('the user of a check has no password: expected USER:PASSWORD')
   return { ...Object.fromEntries(all), authorization: `Basic ${Buffer.from(login).toString('base64')}` }
 }
 
@@ -116,7 +117,9 @@ function statusesOf(text: string): readonly (readonly [number, number])[] {
   return text.split(',').map((range) => {
     const [, first, last = first] = /^\s*([2-5]\d\d)(?:-([2-5]\d\d))?\s*$/.exec(range) ?? []
     if (Number(first) <= Number(last)) return [Number(first), Number(last)]
-    throw wrong(`the status of a check is "${text}": expected numbers from 200 to 599, as in 204 or 200-299,401`)
+    throw badSettingsError(
+      `the status of a check is "${text}": expected numbers from 200 to 599, as in 204 or 200-299,401`,
+    )
   })
 }
 
@@ -124,16 +127,16 @@ function pemOf(ca: string): string {
   const isText = ca.includes('-----BEGIN')
   try {
     const text = (isText ? ca : readTextFile(ca)).replace(/\r\n?/g, '\n')
-    // TLS would take a file without a certificate, and then trust nobody.
+    // Validate the PEM. TLS would accept a file without a certificate, and then trust no server.
     new X509Certificate(text)
     return text
   } catch (error) {
     const isUnreadable = !String((error as NodeJS.ErrnoException).code).startsWith('ERR_OSSL')
     const why = isUnreadable ? (error as Error).message : `expected PEM, which has the line ${PEM_START}`
-    throw wrong(`cannot read the CA of a check${isText ? '' : ` from "${ca}"`}: ${why}`)
+    throw badSettingsError(`cannot read the CA of a check${isText ? '' : ` from "${ca}"`}: ${why}`)
   }
 }
 
-function wrong(message: string): RegisterError {
+function badSettingsError(message: string): RegisterError {
   return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', message)
 }

@@ -1,9 +1,9 @@
-/** How a check is named in the store and the log, which many more people read than the agent's settings. Pure. */
+/** Formats the name of a check for the store and the log. It must contain no secrets, since both are widely readable. */
 import { formatAddress } from '../../../catalog/names.ts'
 import { REASON_CHARS_MAX } from '../../../catalog/record.ts'
 import type { CheckTarget } from './check.ts'
 
-/** Without the login and the query of a URL, and without the text of a command. */
+/** Describes a check without the credentials and query of its URL, or the text of its command. */
 export function checkName(target: CheckTarget): string {
   if (target.kind === 'cmd') return 'command'
   if (target.kind === 'tcp') return `tcp://${formatAddress(target)}`

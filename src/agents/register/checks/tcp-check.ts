@@ -1,7 +1,5 @@
 /**
- * A look over TCP: does anybody accept.
- *
- * Owns: one connection, which is closed at once.
+ * A health probe that opens a TCP connection and closes it at once.
  */
 
 import { connect } from 'node:net'
@@ -14,15 +12,15 @@ export function checkTcp(host: string, port: number, signal: AbortSignal): Promi
   return new Promise((done) => {
     const socket = connect({ host, port, lookup: dnsCache.lookupInstance })
     const finish = (status: CheckResult['status'], diagnosis: Diagnosis): void => {
-      signal.removeEventListener('abort', late)
+      signal.removeEventListener('abort', onTimeout)
       socket.destroy()
       done({ status, ...diagnosis })
     }
-    const late = (): void => finish('critical', { reason: publicReason`no connection in time` })
-    signal.addEventListener('abort', late, { once: true })
+    const onTimeout = (): void => finish('critical', { reason: publicReason`no connection in time` })
+    signal.addEventListener('abort', onTimeout, { once: true })
     socket.once('connect', () => finish('passing', { reason: publicReason`connected` }))
-    // Stays after the end: a socket that is destroyed may still have something to say.
+    // The error listener stays attached, because a destroyed socket can still emit errors.
     socket.on('error', (error) => finish('critical', diagnosisOf(error)))
-    if (signal.aborted) late()
+    if (signal.aborted) onTimeout()
   })
 }
