@@ -6,8 +6,8 @@
 import { onTestFinished } from 'vitest'
 import { SILENT } from '../../src/agents/log.ts'
 import { Agent } from '../../src/agents/register/agent.ts'
+import { ContainerWatcher, type ContainerWatcherOptions } from '../../src/agents/registrator/container-watcher.ts'
 import { Engine } from '../../src/agents/registrator/engine.ts'
-import { Follower, type FollowOptions } from '../../src/agents/registrator/follower.ts'
 import type { ContainerRules } from '../../src/agents/registrator/metadata.ts'
 import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
 import { eventually } from './eventually.ts'
@@ -22,7 +22,7 @@ const RULES: ContainerRules = {
 export const WEB = { name: 'web', ports: { '80/tcp': 32_768 } }
 
 /** All of it, not yet begun. */
-export async function followerRig(options: Partial<FollowOptions> = {}, rules: Partial<ContainerRules> = {}) {
+export async function followerRig(options: Partial<ContainerWatcherOptions> = {}, rules: Partial<ContainerRules> = {}) {
   const fake = await FakeEngine.start()
   const store = new FakeKeyStore()
   const { agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 1_000 }) } = options
@@ -37,7 +37,7 @@ export async function followerRig(options: Partial<FollowOptions> = {}, rules: P
     log: SILENT,
     onListed,
   } as const
-  const follower = new Follower({ engine, ...rest, ...options, agent })
+  const follower = new ContainerWatcher({ engine, ...rest, ...options, agent })
   onTestFinished(async () => {
     await follower.close()
     await agent.close(false)

@@ -18,13 +18,13 @@ import {
 } from '../../../src/agents/register/own-address.ts'
 import type { Service } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
+import { ContainerWatcher } from '../../../src/agents/registrator/container-watcher.ts'
 import type { Engine } from '../../../src/agents/registrator/engine.ts'
-import { Nonsense } from '../../../src/agents/registrator/engine-json.ts'
-import { Follower } from '../../../src/agents/registrator/follower.ts'
+import { InvalidResponseError } from '../../../src/agents/registrator/engine-json.ts'
 import { HostLock } from '../../../src/agents/registrator/host-lock.ts'
 import { inspectContainer } from '../../../src/agents/registrator/inspect.ts'
 import type { ContainerRules } from '../../../src/agents/registrator/metadata.ts'
-import { parseRegistry, type Registry } from '../../../src/agents/registrator/registry-uri.ts'
+import { parseRegistry, type RegistryUri } from '../../../src/agents/registrator/registry-uri.ts'
 import { removeStale } from '../../../src/agents/registrator/stale-entries.ts'
 import { RegisterError } from '../../../src/catalog/errors.ts'
 import { parseAddress } from '../../../src/catalog/names.ts'
@@ -159,13 +159,13 @@ async function run(registryText: string | undefined, given: RegistratorFlags, lo
   })
 }
 
-function placeOf(registry: Registry | undefined): Parameters<typeof announcingOf>[1] {
+function placeOf(registry: RegistryUri | undefined): Parameters<typeof announcingOf>[1] {
   if (registry === undefined) return {}
   return { layouts: [registry.layout], prefix: registry.prefix, domain: registry.domain }
 }
 
 /** The registry's servers count before variables, and explicit options before both. */
-async function connectionTo(registry: Registry | undefined, flags: RegistratorFlags): Promise<ClientOptions> {
+async function connectionTo(registry: RegistryUri | undefined, flags: RegistratorFlags): Promise<ClientOptions> {
   const named = flags.endpoints ?? flags.endpoint ?? flags.peers
   if (registry === undefined || registry.endpoints.length === 0 || named !== undefined) return connectionOf(flags)
   return connectionOf({ ...flags, endpoints: registry.endpoints.join(',') })
@@ -222,7 +222,7 @@ function engineFeed({ agent, store, log, signal }: AgentParts, feed: EngineFeed)
         log.warn({ err: error }, 'cannot look for stale entries: trying again at the next comparison')
     }
   }
-  const follower = new Follower({
+  const follower = new ContainerWatcher({
     ...{ engine, agent, rules, ttl, deregister: flags.deregister, relistMs: resyncMs, log },
     onListed: flags.cleanup ? clean : async () => {},
   })
@@ -284,14 +284,14 @@ async function dryRun(
     say([container, message, err?.message].filter(Boolean).join(': '))
   const look = { rules, ttl: settings.ttl, log: { ...SILENT, info: note, warn: note } }
   printKeys(services, settings)
-  const { containers, nonsense } = await engine.list(signal)
+  const { containers, itemError: nonsense } = await engine.list(signal)
   const missing = nonsense === undefined ? [] : [`some of the list: ${nonsense.message}`]
   for (const [id, runs] of containers) {
     try {
       const looked = runs ? await inspectContainer(engine, id, look, signal) : undefined
       printKeys(looked?.services ?? [], settings)
     } catch (error) {
-      if (!(error instanceof RegisterError && error.cause instanceof Nonsense)) throw error
+      if (!(error instanceof RegisterError && error.cause instanceof InvalidResponseError)) throw error
       missing.push(`container ${id}: ${error.cause.message}`)
     }
   }

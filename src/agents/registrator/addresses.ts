@@ -1,21 +1,18 @@
 /**
- * Where a container's ports can be reached. Pure.
- *
- * Owns: which ports there are, published or not, and the address and port that others use for each. Leaves to others: what is
- * registered there (metadata).
+ * Lists a container's ports, published or not, and finds the address and port at which clients reach each.
  */
 import { type HostPort, isPort, parseAddress } from '../../catalog/names.ts'
 import type { Container, PortBinding } from './container.ts'
 
 export interface AddressRules {
-  /** For published ports, whatever address they are bound to; empty: that one, or this machine's for all addresses. */
+  /** The address to register for all published ports. If empty, the bound address is used, or this machine's for a wildcard binding. */
   readonly ip: string
   readonly ownAddress: string
-  /** This machine's IPv6 address, for ports that are bound to no other; empty: it has none. */
+  /** This machine's IPv6 address, for ports bound to `::`. Empty if it has none. */
   readonly ownAddress6?: string
   /** Register the container's own address and ports instead of the published ones. */
   readonly internal: boolean
-  /** A label that holds the address; empty: none. */
+  /** The name of a container label that holds the address. Empty if not used. */
   readonly ipLabel: string
 }
 
@@ -23,44 +20,44 @@ export interface Port {
   readonly exposed: number
   readonly proto: 'tcp' | 'udp'
   readonly hostIp: string
-  /** 0: not published. */
+  /** 0 if the port is not published. */
   readonly hostPort: number
-  /** Reached at the container's own address, as in a macvlan, where nothing is published. */
-  readonly isOwn: boolean
+  /** The port is reached at the container's own address without being published, as in a macvlan network. */
+  readonly isDirect: boolean
 }
 
-/** Networks in which Docker says of every exposed port whether it is published. */
-const BRIDGES = new Set(['', 'default', 'bridge', 'nat', 'none', 'private', 'pasta', 'slirp4netns'])
-/** Networks of a swarm that carry what was published, or what goes out: nobody finds a service there. */
-const CARRIERS = new Set(['ingress', 'docker_gwbridge'])
+/** Network modes in which Docker reports for every exposed port whether it is published. */
+const BRIDGE_MODES = new Set(['', 'default', 'bridge', 'nat', 'none', 'private', 'pasta', 'slirp4netns'])
+/** Swarm networks for published ports and outgoing traffic. Clients do not reach a service at its address there. */
+const SWARM_INTERNAL_NETWORKS = new Set(['ingress', 'docker_gwbridge'])
 
 export function portsOf({ Config, HostConfig, NetworkSettings }: Container): readonly Port[] {
   const mode = HostConfig?.NetworkMode ?? ''
-  // Nothing is published where the host's network, or another container's, is used as it is.
+  // A container that shares the network of the host or of another container publishes no ports.
   const isShared = mode === 'host' || mode.startsWith('container:')
-  const ports = new Map<string, { readonly binding: PortBinding | undefined; readonly isOwn: boolean }>()
+  const ports = new Map<string, { readonly binding: PortBinding | undefined; readonly isDirect: boolean }>()
   for (const port of Object.keys(Config?.ExposedPorts ?? {})) {
     const binding = isShared ? { HostIp: '', HostPort: port.split('/')[0] ?? '' } : undefined
-    ports.set(port, { binding, isOwn: !isShared && !BRIDGES.has(mode.split(':')[0] ?? '') })
+    ports.set(port, { binding, isDirect: !isShared && !BRIDGE_MODES.has(mode.split(':')[0] ?? '') })
   }
   for (const [port, published] of Object.entries(NetworkSettings?.Ports ?? {})) {
-    ports.set(port, { binding: published?.[0] ?? ports.get(port)?.binding, isOwn: false })
+    ports.set(port, { binding: published?.[0] ?? ports.get(port)?.binding, isDirect: false })
   }
   return [...ports]
-    .map(([port, { binding, isOwn }]): Port => {
+    .map(([port, { binding, isDirect }]): Port => {
       const [exposed, proto] = port.split('/')
       const { HostIp: hostIp = '', HostPort: hostPort = '' } = binding ?? {}
       return {
         ...{ exposed: Number(exposed), proto: proto === 'udp' ? 'udp' : 'tcp' },
-        ...{ hostIp, hostPort: Number(hostPort), isOwn },
+        ...{ hostIp, hostPort: Number(hostPort), isDirect },
       }
     })
     .sort((a, b) => a.exposed - b.exposed || (a.proto < b.proto ? -1 : 1))
 }
 
 /**
- * Where others reach a port; undefined: nowhere.
- * @param linked the container whose network this one shares (`--net=container:…`), where that is so
+ * Returns the address at which clients reach a port, or undefined if there is none.
+ * @param linked The container whose network this one shares (`--net=container:…`), if any.
  */
 export function addressAt(
   container: Container,
@@ -68,34 +65,34 @@ export function addressAt(
   rules: AddressRules,
   linked: Container | undefined,
 ): HostPort | undefined {
-  const number = rules.internal || port.isOwn ? port.exposed : port.hostPort
+  const number = rules.internal || port.isDirect ? port.exposed : port.hostPort
   const labelled = rules.ipLabel === '' ? '' : (container.Config?.Labels?.[rules.ipLabel] ?? '')
-  const given = labelled || (linked === undefined && !rules.internal && !port.isOwn ? rules.ip : '')
+  const given = labelled || (linked === undefined && !rules.internal && !port.isDirect ? rules.ip : '')
   const host = given === '' ? hostOf(container, port, rules, linked) : given.replace(/\/\d+$/, '')
-  // Somebody wrote a port there, and means it.
-  const whole = given === '' ? undefined : parseAddress(host)
-  const address = whole ?? { host: host.replace(/^\[(.*)\]$/, '$1'), port: number }
+  // A port in the configured address takes precedence.
+  const hostAndPort = given === '' ? undefined : parseAddress(host)
+  const address = hostAndPort ?? { host: host.replace(/^\[(.*)\]$/, '$1'), port: number }
   return address.host === '' || !isPort(address.port) ? undefined : address
 }
 
 function hostOf(container: Container, port: Port, rules: AddressRules, linked: Container | undefined): string {
-  if (linked !== undefined) return ownOf(linked, rules)
-  if (rules.internal || port.isOwn) return ownOf(container, rules)
+  if (linked !== undefined) return containerAddressOf(linked, rules)
+  if (rules.internal || port.isDirect) return containerAddressOf(container, rules)
   if (/^(|0\.0\.0\.0)$/.test(port.hostIp)) return rules.ownAddress
   return port.hostIp === '::' ? rules.ownAddress6 || rules.ownAddress : port.hostIp
 }
 
 /** A container's own address, which is the machine's on the host's network. */
-function ownOf({ HostConfig, NetworkSettings }: Container, { ip, ownAddress }: AddressRules): string {
+function containerAddressOf({ HostConfig, NetworkSettings }: Container, { ip, ownAddress }: AddressRules): string {
   const mode = HostConfig?.NetworkMode ?? ''
   if (mode === 'host') return ip || ownAddress
-  const ends = Object.entries(NetworkSettings?.Networks ?? {})
+  const networks = Object.entries(NetworkSettings?.Networks ?? {})
   const ranked = [
     NetworkSettings?.Networks?.[mode],
     NetworkSettings,
-    ...ends.filter(([name]) => !CARRIERS.has(name)).map(([, end]) => end),
-    ...ends.map(([, end]) => end),
+    ...networks.filter(([name]) => !SWARM_INTERNAL_NETWORKS.has(name)).map(([, network]) => network),
+    ...networks.map(([, network]) => network),
   ]
-  const v4 = ranked.find((end) => (end?.IPAddress ?? '') !== '')?.IPAddress
-  return v4 ?? ranked.find((end) => (end?.GlobalIPv6Address ?? '') !== '')?.GlobalIPv6Address ?? ''
+  const v4 = ranked.find((network) => (network?.IPAddress ?? '') !== '')?.IPAddress
+  return v4 ?? ranked.find((network) => (network?.GlobalIPv6Address ?? '') !== '')?.GlobalIPv6Address ?? ''
 }

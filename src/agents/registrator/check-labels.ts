@@ -1,7 +1,5 @@
 /**
- * `SERVICE_CHECK_…`: how a container asks to be checked. Pure.
- *
- * Owns: reading these values. What cannot be read is named and left out.
+ * Parses a container's `SERVICE_CHECK_…` labels and variables into check options. Invalid values are ignored with a note for the log.
  */
 
 import { RegisterError } from '../../catalog/errors.ts'
@@ -16,46 +14,47 @@ import {
 } from '../register/checks/http-target.ts'
 
 export interface CheckRules {
-  /** For services that have no check of their own; undefined: none. */
+  /** The check for services that have none of their own, if any. */
   readonly checkDefault: CheckOptions | undefined
-  /** For checks that do not say it, seconds; undefined: never. */
+  /** The default `deregisterAfter` in seconds. Undefined means never. */
   readonly deregisterAfter: number | undefined
-  /** Whether containers may have the agent run commands. */
+  /** Whether containers may define command checks, which the agent runs. */
   readonly allowsCommands: boolean
 }
 
-/** What a container says, by the part of the name behind `SERVICE_`, in lower case. */
+/** A container's `SERVICE_…` values, keyed by the lower-case name without that prefix. */
 export type Metadata = Readonly<Record<string, string>>
 
-/** Bounds of what containers may ask of the agent that checks all of them. Seconds. */
+/** Limits in seconds on what a container may configure, since one agent checks all containers. */
 const INTERVAL_S = [1, 3_600] as const
 const TIMEOUT_S = [0.1, 60] as const
 const DEREGISTER_S_MAX = 86_400
 const COUNT_MAX = 1_000
-const SAID_CHARS_MAX = 80
+const QUOTED_CHARS_MAX = 80
 
-/** The check that a service asks for itself; undefined: none, or none that can be done. @param notes takes what is left out, and why. */
+/** Returns the service's own check, or undefined if it has no usable one. @param notes Collects a message for each ignored value. */
 export function checkOf(
   metadata: Metadata,
-  own: HostPort,
+  address: HostPort,
   rules: CheckRules,
   notes: string[],
 ): CheckOptions | undefined {
-  const target = targetOf(metadata, own, rules, notes)
+  const target = targetOf(metadata, address, rules, notes)
   if (target === undefined) return undefined
   const times = {
-    interval: bounded(metadata, 'check_interval', INTERVAL_S, notes),
-    timeout: bounded(metadata, 'check_timeout', TIMEOUT_S, notes),
-    deregisterAfter: bounded(metadata, 'check_deregister_after', [0, DEREGISTER_S_MAX], notes) ?? rules.deregisterAfter,
-    rise: countIn(metadata, 'check_rise', notes),
-    fall: countIn(metadata, 'check_fall', notes),
+    interval: readClampedSeconds(metadata, 'check_interval', INTERVAL_S, notes),
+    timeout: readClampedSeconds(metadata, 'check_timeout', TIMEOUT_S, notes),
+    deregisterAfter:
+      readClampedSeconds(metadata, 'check_deregister_after', [0, DEREGISTER_S_MAX], notes) ?? rules.deregisterAfter,
+    rise: readCount(metadata, 'check_rise', notes),
+    fall: readCount(metadata, 'check_fall', notes),
     initialStatus: initialStatusOf(metadata, notes),
   }
   return { ...target, ...Object.fromEntries(Object.entries(times).filter(([, value]) => value !== undefined)) }
 }
 
-/** Whether it names a check, even one that cannot be run. */
-export function asksForCheck(metadata: Metadata): boolean {
+/** Whether the metadata declares a check, even one that cannot be run. */
+export function declaresCheck(metadata: Metadata): boolean {
   const kinds = ['http', 'https', 'tcp', 'cmd', 'script', 'ttl']
   return kinds.some((kind) => {
     const value = metadata[`check_${kind}`]?.trim() ?? ''
@@ -63,16 +62,16 @@ export function asksForCheck(metadata: Metadata): boolean {
   })
 }
 
-/** The status until something is known of its health; undefined: it does not say. */
+/** The status before the first health result. Undefined if the metadata does not set it. */
 export function initialStatusOf(metadata: Metadata, notes: string[]): 'passing' | 'critical' | undefined {
   const status = metadata['check_initial_status']?.trim().toLowerCase() ?? ''
   if (status === 'passing' || status === 'warning') return 'passing'
   if (status !== '' && status !== 'critical')
-    notes.push(unread('check_initial_status', metadata, 'passing or critical'))
+    notes.push(invalidValueNote('check_initial_status', metadata, 'passing or critical'))
   return status === 'critical' ? 'critical' : undefined
 }
 
-/** The check for all, but of an address where nobody would answer it. */
+/** The default check for a service. There is none if it would probe a UDP port over TCP or HTTP. */
 export function defaultCheckOf({ checkDefault, deregisterAfter }: CheckRules, proto: string): CheckOptions | undefined {
   const isAtOwnAddress = checkDefault?.tcp === true || checkDefault?.http?.startsWith('/') === true
   if (checkDefault === undefined || (proto === 'udp' && isAtOwnAddress)) return undefined
@@ -81,46 +80,50 @@ export function defaultCheckOf({ checkDefault, deregisterAfter }: CheckRules, pr
 
 function targetOf(
   metadata: Metadata,
-  own: HostPort,
+  address: HostPort,
   { allowsCommands }: CheckRules,
   notes: string[],
 ): CheckOptions | undefined {
-  // An empty value takes back what the image asks for.
+  // An empty value cancels a setting of the image.
   const given = (key: string): string | undefined => metadata[key]?.trim() || undefined
   for (const scheme of ['http', 'https'] as const) {
     const path = given(`check_${scheme}`)
     if (path === undefined) continue
-    const http = urlOf(scheme, formatAddress(own), path)
+    const http = urlOf(scheme, formatAddress(address), path)
     if (/^https?:\/\//.test(http) && URL.canParse(http)) {
-      return { http, ...httpOptionsOf(given, { http, own, allowsCommands }, notes) }
+      return { http, ...httpOptionsOf(given, { http, own: address, allowsCommands }, notes) }
     }
-    // It may hold a login, so it is not repeated.
+    // The value may contain credentials, so it is not quoted.
     notes.push(`ignored: SERVICE_CHECK_${scheme.toUpperCase()} is neither a path nor a URL`)
   }
   const tcp = given('check_tcp')
-  // Consul's users write anything for yes.
+  // As with Consul, any other value that is not an address means true.
   if (tcp !== undefined && tcp !== 'false') {
     return { tcp: parseAddress(tcp.startsWith(':') ? `127.0.0.1${tcp}` : tcp) === undefined ? 'true' : tcp }
   }
   const command = given('check_cmd') ?? given('check_script')
   if (command !== undefined && allowsCommands) {
-    return { cmd: command.replaceAll('$SERVICE_IP', own.host).replaceAll('$SERVICE_PORT', String(own.port)) }
+    return { cmd: command.replaceAll('$SERVICE_IP', address.host).replaceAll('$SERVICE_PORT', String(address.port)) }
   }
   if (command !== undefined) notes.push('ignored: its check is a command, which needs --allow-cmd-checks')
   if (given('check_ttl') !== undefined) notes.push('ignored: SERVICE_CHECK_TTL works only with Consul')
   return undefined
 }
 
-/** An option that cannot be used is left out by itself: the check stays, and fails if it needed that. */
+/** Reads the HTTP options. An invalid option is dropped, but the check stays, and fails if it needed that option. */
 function httpOptionsOf(
   given: (key: string) => string | undefined,
-  { http, own, allowsCommands }: { readonly http: string; readonly own: HostPort; readonly allowsCommands: boolean },
+  {
+    http,
+    own: address,
+    allowsCommands,
+  }: { readonly http: string; readonly own: HostPort; readonly allowsCommands: boolean },
   notes: string[],
 ): HttpCheckOptions {
   const method = (text: string): HttpCheckOptions => {
-    // A container chooses the address too, and must not make the agent change something there.
+    // A container also chooses the URL, so it must not be able to make the agent send modifying requests.
     if (allowsCommands || /^(get|head|options)$/i.test(text)) return { method: text }
-    throw refused('a method other than GET, HEAD or OPTIONS needs --allow-cmd-checks')
+    throw badSettingsError('a method other than GET, HEAD or OPTIONS needs --allow-cmd-checks')
   }
   const readers: Readonly<Record<string, (text: string) => HttpCheckOptions>> = {
     check_http_method: method,
@@ -132,7 +135,7 @@ function httpOptionsOf(
     check_tls_skip_verify: (text) => (/^(false|0|no)$/i.test(text) ? {} : { skipVerify: true }),
     check_tls_ca: (ca) => {
       if (ca.includes(PEM_START)) return { ca }
-      throw refused('expected the certificate itself, in PEM: containers cannot name files of this machine')
+      throw badSettingsError('expected the certificate itself, in PEM: containers cannot name files of this machine')
     },
   }
   let options: HttpCheckOptions = {}
@@ -141,7 +144,7 @@ function httpOptionsOf(
     if (text === undefined) continue
     try {
       const more = { ...options, ...read(text) }
-      resolveHttpTarget(http, more, own)
+      resolveHttpTarget(http, more, address)
       options = more
     } catch (error) {
       if (!(error instanceof RegisterError)) throw error
@@ -151,11 +154,11 @@ function httpOptionsOf(
   return options
 }
 
-function refused(why: string): RegisterError {
+function badSettingsError(why: string): RegisterError {
   return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', why)
 }
 
-function bounded(
+function readClampedSeconds(
   metadata: Metadata,
   key: string,
   [min, max]: readonly [number, number],
@@ -163,25 +166,25 @@ function bounded(
 ): number | undefined {
   if ((metadata[key] ?? '') === '') return undefined
   const given = parseSeconds(metadata[key] ?? '')
-  if (given === undefined) notes.push(unread(key, metadata, 'a duration such as 15s'))
+  if (given === undefined) notes.push(invalidValueNote(key, metadata, 'a duration such as 15s'))
   if (given === undefined || (given >= min && given <= max)) return given
-  const taken = Math.min(max, Math.max(min, given))
-  notes.push(`SERVICE_${key.toUpperCase()} is ${given} s: using ${taken} s`)
-  return taken
+  const clamped = Math.min(max, Math.max(min, given))
+  notes.push(`SERVICE_${key.toUpperCase()} is ${given} s: using ${clamped} s`)
+  return clamped
 }
 
-function countIn(metadata: Metadata, key: string, notes: string[]): number | undefined {
+function readCount(metadata: Metadata, key: string, notes: string[]): number | undefined {
   const text = metadata[key]?.trim() ?? ''
   if (text === '') return undefined
   const count = /^\d+$/.test(text) ? Number(text) : 0
   if (count >= 1 && count <= COUNT_MAX) return count
-  notes.push(unread(key, metadata, `1 to ${COUNT_MAX}`))
+  notes.push(invalidValueNote(key, metadata, `1 to ${COUNT_MAX}`))
   return undefined
 }
 
-function unread(key: string, metadata: Metadata, expected: string): string {
-  const said = JSON.stringify((metadata[key] ?? '').slice(0, SAID_CHARS_MAX))
-  return `ignored: SERVICE_${key.toUpperCase()} is ${said}: expected ${expected}`
+function invalidValueNote(key: string, metadata: Metadata, expected: string): string {
+  const quoted = JSON.stringify((metadata[key] ?? '').slice(0, QUOTED_CHARS_MAX))
+  return `ignored: SERVICE_${key.toUpperCase()} is ${quoted}: expected ${expected}`
 }
 
 function urlOf(scheme: string, address: string, path: string): string {

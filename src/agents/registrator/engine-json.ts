@@ -1,7 +1,5 @@
 /**
- * What the engine answers, checked once, where it comes in: behind this everything has the types of `container.ts`.
- *
- * Leaves to others: what becomes of nonsense (engine, follower).
+ * Validates the container engine's responses as they arrive, so that other code can trust the types of `container.ts`.
  */
 import * as v from 'valibot'
 import { parseWith, RECORD } from '../../platform/schema.ts'
@@ -10,23 +8,23 @@ import {
   CONTAINER_STATE,
   type Container,
   type EngineEvent,
-  fields,
   ID,
   isRunning,
+  nullishObject,
   TEXT,
 } from './container.ts'
 
-/** The engine, or a proxy before it, said something that cannot be meant. */
-export class Nonsense extends Error {
+/** The engine, or a proxy in front of it, sent an invalid response. */
+export class InvalidResponseError extends Error {
   override readonly name = 'Nonsense'
 }
 
-/** Containers, as a list tells of them. */
-export interface Listing {
-  /** Whether each may run: where the list does not say, looking at it does. */
+/** The result of listing the containers. */
+export interface ContainerList {
+  /** Maps each container id to whether it may be running. True if the list has no state for it, so that it gets inspected. */
   readonly containers: ReadonlyMap<string, boolean>
-  /** What was wrong with an item, which may have been any container; undefined: nothing is missing. */
-  readonly nonsense: Nonsense | undefined
+  /** The error for the first invalid item, if any. Any container may then be missing from `containers`. */
+  readonly itemError: InvalidResponseError | undefined
 }
 
 /** Engines before API 1.22 have `id` and `status` alone, and report on containers only. */
@@ -36,23 +34,23 @@ const EVENT = v.object({
   Type: TEXT,
   /** `start`, `die`, `health_status: healthy`, … */
   Action: TEXT,
-  Actor: fields({ ID: TEXT, Attributes: fields({ container: TEXT, signal: v.optional(v.unknown()) }) }),
+  Actor: nullishObject({ ID: TEXT, Attributes: nullishObject({ container: TEXT, signal: v.optional(v.unknown()) }) }),
 })
 
 const ITEM = v.object({ Id: ID, State: v.optional(v.unknown()) })
 
-/** The answer to an inspection. Of one that does not run no more than its state counts. @throws Nonsense */
-export function containerOf(said: unknown): Container {
-  const state = parse(CONTAINER_STATE, said, 'container')
-  return isRunning(state) ? parse(CONTAINER, said, 'container') : state
+/** Parses the response to an inspection. For a stopped container, only the id and state are validated. @throws InvalidResponseError */
+export function parseContainer(json: unknown): Container {
+  const state = parse(CONTAINER_STATE, json, 'container')
+  return isRunning(state) ? parse(CONTAINER, json, 'container') : state
 }
 
-/** One line of the events. @throws Nonsense */
-export function eventOf(said: unknown): EngineEvent {
-  const event = parse(EVENT, parse(RECORD, said, 'event'), 'event')
+/** Parses one line of the event stream. @throws InvalidResponseError */
+export function parseEvent(json: unknown): EngineEvent {
+  const event = parse(EVENT, parse(RECORD, json, 'event'), 'event')
   const { Type = 'container', Action = event.status, Actor } = event
-  // Podman has the container for the actor of what happens to a network. Among the attributes of a container are its labels, which may
-  // have any name.
+  // In a network event, Podman has the container as the actor, and Docker has it in an attribute. That attribute is ignored in other
+  // events, where it could be a label.
   const actor = Actor?.ID ?? event.id
   const id = (Type === 'network' ? (Actor?.Attributes?.container ?? actor) : actor) || undefined
   const isRemoval = Type === 'container' && (Action === 'destroy' || Action === 'remove')
@@ -61,28 +59,28 @@ export function eventOf(said: unknown): EngineEvent {
   return Action === 'kill' && typeof signal === 'string' ? { id, isRemoval, signal } : { id, isRemoval }
 }
 
-/** The answer to a listing. @throws Nonsense when it is no list */
-export function listingOf(said: unknown): Listing {
-  // A proxy in front of the engine may not let this through: that is no empty list.
-  if (!Array.isArray(said)) throw new Nonsense('unexpected answer: not a list of containers')
+/** Parses the list of containers. @throws InvalidResponseError if it is not an array. */
+export function parseContainerList(json: unknown): ContainerList {
+  // A proxy in front of the engine may block this request. That must not be mistaken for an empty list.
+  if (!Array.isArray(json)) throw new InvalidResponseError('unexpected answer: not a list of containers')
   const containers = new Map<string, boolean>()
-  let nonsense: Nonsense | undefined
-  for (const [at, item] of said.entries()) {
+  let itemError: InvalidResponseError | undefined
+  for (const [at, item] of json.entries()) {
     try {
       const { Id, State } = parse(ITEM, item, `item ${at}`)
       containers.set(Id, typeof State !== 'string' || State === 'running' || State === 'paused')
     } catch (error) {
-      if (!(error instanceof Nonsense)) throw error
-      nonsense ??= error
+      if (!(error instanceof InvalidResponseError)) throw error
+      itemError ??= error
     }
   }
-  return { containers, nonsense }
+  return { containers, itemError }
 }
 
-function parse<T>(schema: v.GenericSchema<unknown, T>, said: unknown, place: string): T {
+function parse<T>(schema: v.GenericSchema<unknown, T>, json: unknown, place: string): T {
   try {
-    return parseWith(schema, said, place)
+    return parseWith(schema, json, place)
   } catch (error) {
-    throw new Nonsense(`unexpected answer: ${(error as Error).message}`)
+    throw new InvalidResponseError(`unexpected answer: ${(error as Error).message}`)
   }
 }

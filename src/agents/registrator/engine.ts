@@ -1,8 +1,7 @@
 /**
- * Docker or Podman over its socket.
+ * A client for the HTTP API of Docker or Podman. It lists and inspects containers, and streams their events.
  *
- * Owns: the requests, cutting events apart. Leaves to others: where it is (`../engine-target.ts`), what may be in answers
- * (`engine-json.ts`), what containers mean (`metadata.ts`), when to ask (`follower.ts`).
+ * `engine-json.ts` validates the responses.
  */
 
 import { Client, type Dispatcher } from 'undici'
@@ -12,16 +11,22 @@ import { requestEngine } from '../engine-client.ts'
 import type { EngineTarget, EngineTls } from '../engine-target.ts'
 import { engineTarget } from '../engine-target.ts'
 import type { Container, EngineEvent } from './container.ts'
-import { containerOf, eventOf, type Listing, listingOf, Nonsense } from './engine-json.ts'
+import {
+  type ContainerList,
+  InvalidResponseError,
+  parseContainer,
+  parseContainerList,
+  parseEvent,
+} from './engine-json.ts'
 import { versionPath } from './version.ts'
 
-/** How long an answer may take: an engine under load needs seconds to list. Milliseconds. */
-const ANSWER_MS_MAX = 30_000
-/** The same for its version, without which it goes, too. Milliseconds. */
-const VERSION_MS_MAX = 5_000
-/** Characters of one event. */
+/** The response timeout. An engine under load needs seconds to list its containers. */
+const RESPONSE_TIMEOUT_MS = 30_000
+/** The timeout for `GET /version`. It is shorter, because the client also works without a version. */
+const VERSION_TIMEOUT_MS = 5_000
+/** The longest event that is accepted. */
 const EVENT_CHARS_MAX = 1024 * 1024
-/** Podman before 4.4 knows no `die`, but `died`, and it says `remove` for `destroy`. */
+/** Podman before 4.4 sends `died` instead of `die`, and `remove` instead of `destroy`. */
 const EVENT_FILTERS = {
   type: ['container', 'network'],
   event: [
@@ -42,83 +47,93 @@ const EVENT_FILTERS = {
 
 export class Engine {
   readonly #target: string
-  readonly #at: EngineTarget
+  readonly #connection: EngineTarget
 
-  /** What paths begin with; undefined: not asked yet. */
-  #version: string | undefined
+  /** The API version prefix of request paths. Undefined until it has been fetched. */
+  #versionPrefix: string | undefined
 
   /** @param target see `engineTarget`. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
   constructor(target: string, tls?: EngineTls) {
     this.#target = target
-    this.#at = engineTarget(target, tls)
+    this.#connection = engineTarget(target, tls)
   }
 
-  /** All containers. @throws RegisterError `MUSTER_REGISTER_ENGINE`; the signal's reason. */
-  list(signal: AbortSignal): Promise<Listing> {
-    return this.#ask('/containers/json?all=true', listingOf, signal)
+  /** Lists all containers. @throws RegisterError `MUSTER_REGISTER_ENGINE`; the signal's reason. */
+  list(signal: AbortSignal): Promise<ContainerList> {
+    return this.#get('/containers/json?all=true', parseContainerList, signal)
   }
 
   /**
-   * One container; undefined when there is none.
+   * Inspects one container. Returns undefined if it does not exist.
    *
-   * @throws RegisterError `MUSTER_REGISTER_ENGINE`, because of `Nonsense` where it says that; the signal's reason.
+   * @throws RegisterError `MUSTER_REGISTER_ENGINE`, with an `InvalidResponseError` as its cause for an invalid response; the signal's
+   * reason.
    */
   inspect(id: string, signal: AbortSignal): Promise<Container | undefined> {
-    const take = (said: unknown): Container | undefined => (said === undefined ? undefined : containerOf(said))
-    return this.#ask(`/containers/${encodeURIComponent(id)}/json`, take, signal)
+    const parse = (json: unknown): Container | undefined => (json === undefined ? undefined : parseContainer(json))
+    return this.#get(`/containers/${encodeURIComponent(id)}/json`, parse, signal)
   }
 
   /**
-   * Begins to listen. Resolves when the engine has begun to tell: what happens from then on is among the events. They end when the
-   * engine ends them, with an error when it breaks off, and with the signal. A line that is none is told as `Nonsense`.
+   * Subscribes to events. Resolves once the engine has accepted the subscription, so no later event is missed. The generator ends when the
+   * engine closes the stream, and throws if the stream breaks or the signal aborts. It yields an `InvalidResponseError` for an invalid
+   * line.
    *
    * @throws RegisterError `MUSTER_REGISTER_ENGINE`; the signal's reason.
    */
-  async events(signal: AbortSignal): Promise<AsyncGenerator<EngineEvent | Nonsense, void, void>> {
+  async events(signal: AbortSignal): Promise<AsyncGenerator<EngineEvent | InvalidResponseError, void, void>> {
     const filters = encodeURIComponent(JSON.stringify(EVENT_FILTERS))
-    const client = new Client(this.#at.origin, { ...this.#at.options, headersTimeout: ANSWER_MS_MAX, bodyTimeout: 0 })
+    const client = new Client(this.#connection.origin, {
+      ...this.#connection.options,
+      headersTimeout: RESPONSE_TIMEOUT_MS,
+      bodyTimeout: 0,
+    })
     try {
-      // It may be another one since it was listened to last.
-      this.#version = await this.#askVersion(signal)
-      const answer = await client.request({ method: 'GET', path: `${this.#version}/events?filters=${filters}`, signal })
-      if (answer.statusCode !== 200) throw new Error(`status ${answer.statusCode}`)
-      return this.#lines(answer.body, client, signal)
+      // The engine's version may have changed since the last subscription.
+      this.#versionPrefix = await this.#fetchVersionPrefix(signal)
+      const response = await client.request({
+        method: 'GET',
+        path: `${this.#versionPrefix}/events?filters=${filters}`,
+        signal,
+      })
+      if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`)
+      return this.#readEvents(response.body, client, signal)
     } catch (error) {
       await client.destroy()
-      throw this.#failed('listen to', error, signal)
+      throw this.#engineError('listen to', error, signal)
     }
   }
 
-  async *#lines(
+  async *#readEvents(
     body: Dispatcher.ResponseData['body'],
     client: Client,
     signal: AbortSignal,
-  ): AsyncGenerator<EngineEvent | Nonsense, void, void> {
+  ): AsyncGenerator<EngineEvent | InvalidResponseError, void, void> {
     try {
       let text = ''
       body.setEncoding('utf8')
-      for await (const piece of body) {
-        text += String(piece)
+      for await (const chunk of body) {
+        text += String(chunk)
         // Podman and Docker both end each event with a line feed.
         const lines = text.split('\n')
         text = lines.pop() ?? ''
         if (text.length > EVENT_CHARS_MAX) throw new Error('an event is too long')
-        for (const line of lines) if (line.trim() !== '') yield eventIn(line)
+        for (const line of lines) if (line.trim() !== '') yield parseEventLine(line)
       }
     } catch (error) {
-      throw this.#failed('listen to', error, signal)
+      throw this.#engineError('listen to', error, signal)
     } finally {
       await client.destroy()
     }
   }
 
-  /** Whoever does not tell its version, such as a proxy that lets little through, is asked without one. */
-  async #askVersion(signal: AbortSignal): Promise<string> {
+  /** If the version is not available, as behind a restrictive proxy, paths get no version prefix. */
+  async #fetchVersionPrefix(signal: AbortSignal): Promise<string> {
     try {
-      const { status, text } = await requestEngine(this.#at, {
+      const { status, text } = await requestEngine(this.#connection, {
         method: 'GET',
         path: '/version',
-        timeoutMs: VERSION_MS_MAX,
+        timeoutMs: VERSION_TIMEOUT_MS,
         signal,
       })
       return status === 200 ? versionPath(JSON.parse(text)) : ''
@@ -128,41 +143,41 @@ export class Engine {
     }
   }
 
-  /** @param take reads the answer, undefined where there is no such thing; it may throw `Nonsense`. */
-  async #ask<T>(path: string, take: (said: unknown) => T, signal: AbortSignal): Promise<T> {
+  /** @param parse Gets the JSON body, or undefined if the resource does not exist. It may throw `InvalidResponseError`. */
+  async #get<T>(path: string, parse: (json: unknown) => T, signal: AbortSignal): Promise<T> {
     try {
-      this.#version ??= await this.#askVersion(signal)
-      const { status, text } = await requestEngine(this.#at, {
+      this.#versionPrefix ??= await this.#fetchVersionPrefix(signal)
+      const { status, text } = await requestEngine(this.#connection, {
         method: 'GET',
-        path: `${this.#version}${path}`,
-        timeoutMs: ANSWER_MS_MAX,
+        path: `${this.#versionPrefix}${path}`,
+        timeoutMs: RESPONSE_TIMEOUT_MS,
         signal,
       })
-      if (status === 404) return take(undefined)
-      // Podman, of one that is removed at this moment.
-      if (status === 500 && /no such container/i.test(text)) return take(undefined)
+      if (status === 404) return parse(undefined)
+      // Podman responds like this for a container that is being removed.
+      if (status === 500 && /no such container/i.test(text)) return parse(undefined)
       if (status !== 200) throw new Error(`status ${status}: ${text.slice(0, 200)}`)
-      return take(JSON.parse(text))
+      return parse(JSON.parse(text))
     } catch (error) {
-      throw this.#failed('ask', error, signal)
+      throw this.#engineError('ask', error, signal)
     }
   }
 
-  #failed(what: string, error: unknown, signal: AbortSignal): unknown {
+  #engineError(action: string, error: unknown, signal: AbortSignal): unknown {
     if (signal.aborted) return signal.reason
     return new RegisterError(
       'MUSTER_REGISTER_ENGINE',
-      `cannot ${what} the container engine at ${this.#target}: ${messageOf(error)}`,
+      `cannot ${action} the container engine at ${this.#target}: ${messageOf(error)}`,
       error,
     )
   }
 }
 
-function eventIn(line: string): EngineEvent | Nonsense {
+function parseEventLine(line: string): EngineEvent | InvalidResponseError {
   try {
-    return eventOf(JSON.parse(line))
+    return parseEvent(JSON.parse(line))
   } catch (error) {
-    if (error instanceof Nonsense) return error
-    return new Nonsense('unexpected answer: an event is not JSON', { cause: error })
+    if (error instanceof InvalidResponseError) return error
+    return new InvalidResponseError('unexpected answer: an event is not JSON', { cause: error })
   }
 }

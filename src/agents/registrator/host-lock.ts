@@ -1,11 +1,8 @@
 /**
- * One registrator under each host name.
+ * A lock that allows only one registrator per host name. Two would remove each other's entries as stale.
  *
- * Owns: the key `<prefix>/_agents/<host name>`, which the one that works there keeps alive. Two under one name would take each
- * other's entries for their own stale ones.
- *
- * After a `kill -9` the next one has to wait until the name expires, and the entries that the dead one kept alive go on to be
- * read. So the name lives for a third of their time: the earliest of them, a heartbeat old, has as much left when the name is free.
+ * The lock is the key `<prefix>/_agents/<host name>`. After a `kill -9`, a successor has to wait for it to expire. Its TTL is a third of
+ * the entries' TTL, so even an entry that was due for a heartbeat has a third of its TTL left when the lock becomes free.
  */
 import { randomUUID } from 'node:crypto'
 import { RegisterError } from '../../catalog/errors.ts'
@@ -17,30 +14,30 @@ import type { KeyStore } from '../register/ports.ts'
 
 export interface HostLockOptions {
   readonly store: KeyStore
-  /** Directory of the services, clean. */
+  /** The normalized path of the services directory. */
   readonly prefix: string
   readonly hostName: string
-  /** That of the entries. Whole seconds. */
+  /** The TTL of the service entries, in whole seconds. */
   readonly ttl: number
   readonly log: AgentLog
 }
 
-/** The old key is looked at so often while it may be that of a dead one. Milliseconds. */
-const LOOK_MS = 250
-/** Beyond the TTL of the one before: its expiry may be noticed a little late. Milliseconds. */
+/** How often to try for the lock while its holder may be dead. */
+const POLL_INTERVAL_MS = 250
+/** Extra time beyond the previous holder's TTL, since expiry can be slightly late. */
 const MARGIN_MS = 2_000
-const BACK_OFF_MS_MAX = 5_000
+const BACKOFF_MS_MAX = 5_000
 const CLOSE_MS_MAX = 1_000
-/** Of the entries' TTL, the name's; and of that, the time between its heartbeats. */
-const PARTS = 3
+/** The lock's TTL is the entries' TTL divided by this. Dividing again gives its refresh interval. */
+const TTL_DIVISOR = 3
 
 export class HostLock {
   readonly #options: HostLockOptions
   readonly #path: string
   readonly #value: string
   readonly #alarm = new Sleeper()
-  readonly #over = new AbortController()
-  /** Whole seconds. */
+  readonly #shutdown = new AbortController()
+  /** The TTL of the lock, in whole seconds. */
   readonly #ttl: number
   #isHeld = false
   #running: Promise<void> | undefined
@@ -48,20 +45,20 @@ export class HostLock {
   constructor(options: HostLockOptions) {
     this.#options = options
     const { prefix, hostName, ttl } = options
-    this.#ttl = Math.max(1, Math.floor(ttl / PARTS))
+    this.#ttl = Math.max(1, Math.floor(ttl / TTL_DIVISOR))
     this.#path = `${prefix === '/' ? '' : prefix}/_agents/${hostName}`
     const since = new Date().toISOString()
     this.#value = JSON.stringify({ id: randomUUID(), pid: process.pid, ttl: this.#ttl, since })
   }
 
-  /** Whether the name is ours now. Without it nobody's entries may be taken for stale ones. @throws ClientError; the signal's reason. */
+  /** Whether we hold the lock now. Stale entries may be removed only by the holder. @throws ClientError; the signal's reason. */
   async isOurs(signal: AbortSignal): Promise<boolean> {
     return (await this.#options.store.read(this.#path, signal))?.value === this.#value
   }
 
   /**
-   * Takes the name. Waits while the store is away, and for the TTL of one that was killed.
-   * @throws RegisterError `MUSTER_REGISTER_DUPLICATE_AGENT` when another keeps it alive; the signal's reason.
+   * Acquires the lock. Waits while the store is unreachable, and for the lock of a killed registrator to expire.
+   * @throws RegisterError `MUSTER_REGISTER_DUPLICATE_AGENT` if another registrator keeps renewing it; the signal's reason.
    */
   async claim(signal: AbortSignal): Promise<void> {
     const { store, hostName, log } = this.#options
@@ -83,23 +80,23 @@ export class HostLock {
           const why = `another registrator runs as "${hostName}": stop it, or give this one another --hostname`
           throw new RegisterError('MUSTER_REGISTER_DUPLICATE_AGENT', why)
         }
-        await pause(LOOK_MS, signal)
+        await pause(POLL_INTERVAL_MS, signal)
       } catch (error) {
         if (!(error instanceof ClientError)) throw error
         if (failures === 0) log.warn({ err: error }, 'the store is unreachable: trying again')
         failures++
-        // Its time does not run while nobody can refresh.
+        // Start the wait again, because TTLs do not run while the store cannot take refreshes.
         deadlineMs = undefined
-        await pause(backoffMs(failures, BACK_OFF_MS_MAX), signal)
+        await pause(backoffMs(failures, BACKOFF_MS_MAX), signal)
       }
     }
     this.#isHeld = true
-    this.#running = this.#keep()
+    this.#running = this.#keepAlive()
   }
 
-  /** Gives the name up. Resolves soon, whatever the store does. */
+  /** Releases the lock. Resolves quickly even if the store is unreachable. */
   async close(): Promise<void> {
-    this.#over.abort()
+    this.#shutdown.abort()
     this.#alarm.wake()
     await this.#running
     if (this.#running === undefined) return
@@ -108,10 +105,10 @@ export class HostLock {
       .catch((error: unknown) => this.#options.log.debug({ err: error }, 'the name is left to its TTL'))
   }
 
-  async #keep(): Promise<void> {
+  async #keepAlive(): Promise<void> {
     const { log } = this.#options
-    const { signal } = this.#over
-    const refreshMs = (this.#ttl * 1000) / PARTS
+    const { signal } = this.#shutdown
+    const refreshMs = (this.#ttl * 1000) / TTL_DIVISOR
     let failures = 0
     while (!signal.aborted) {
       const pauseMs = failures === 0 ? refreshMs : backoffMs(failures, refreshMs / 2)
@@ -119,7 +116,7 @@ export class HostLock {
       if (signal.aborted) return
       try {
         const wasHeld = this.#isHeld
-        this.#isHeld = await this.#beat(signal)
+        this.#isHeld = await this.#refresh(signal)
         if (wasHeld && !this.#isHeld)
           log.warn({ path: this.#path }, 'another registrator has taken this name: no longer removing stale entries')
         failures = 0
@@ -131,10 +128,10 @@ export class HostLock {
     }
   }
 
-  /** Keeps the name, or takes it again where nobody has it; whether it is ours. */
-  async #beat(signal: AbortSignal): Promise<boolean> {
+  /** Refreshes the lock, or acquires it again if it is free. Returns whether we hold it. */
+  async #refresh(signal: AbortSignal): Promise<boolean> {
     const { store } = this.#options
-    // Only what is ours is kept alive: another's name must end with the other.
+    // Refresh only our own lock. Another registrator's lock must expire when that registrator dies.
     if (!this.#isHeld && !(await this.isOurs(signal))) return store.claim(this.#path, this.#value, this.#ttl, signal)
     const found = await store.refresh(this.#path, this.#ttl, signal)
     if (found === undefined) return store.claim(this.#path, this.#value, this.#ttl, signal)
@@ -143,11 +140,11 @@ export class HostLock {
   }
 }
 
-function ttlIn(held: string, otherwise: number): number {
+function ttlIn(held: string, fallback: number): number {
   try {
     const { ttl } = JSON.parse(held) as { readonly ttl?: unknown }
-    return typeof ttl === 'number' && ttl > 0 && ttl < 3600 ? ttl : otherwise
+    return typeof ttl === 'number' && ttl > 0 && ttl < 3600 ? ttl : fallback
   } catch {
-    return otherwise
+    return fallback
   }
 }

@@ -1,8 +1,7 @@
 /**
- * What one container is registered as, now.
+ * Inspects one container and derives the services to register for it.
  *
- * Owns: asking the engine for all that belongs to it, and settling it. What a container wants and cannot have is left out, with
- * a line in the log: it must not end the agent of all the others. Leaves to others: answers that are nonsense as such (`engine-json.ts`).
+ * Invalid services are logged and skipped, so that one container cannot stop the agent for all others.
  */
 import { RegisterError } from '../../catalog/errors.ts'
 import type { AgentLog } from '../log.ts'
@@ -11,9 +10,9 @@ import { type Container, isRunning } from './container.ts'
 import type { Engine } from './engine.ts'
 import { type ContainerRules, servicesOf } from './metadata.ts'
 
-export interface Inspected {
+export interface InspectedContainer {
   readonly container: Container
-  /** None unless it runs. */
+  /** Empty unless the container is running. */
   readonly services: readonly Service[]
 }
 
@@ -21,17 +20,17 @@ export interface InspectRules {
   readonly rules: ContainerRules
   /** Whole seconds. */
   readonly ttl: number
-  /** For what is left out. */
+  /** Gets messages about ignored ports and settings. */
   readonly log: AgentLog
 }
 
-/** Undefined: there is no such container. @throws RegisterError `MUSTER_REGISTER_ENGINE`; the signal's reason. */
+/** Returns undefined if the container does not exist. @throws RegisterError `MUSTER_REGISTER_ENGINE`; the signal's reason. */
 export async function inspectContainer(
   engine: Engine,
   id: string,
   { rules, ttl, log }: InspectRules,
   signal: AbortSignal,
-): Promise<Inspected | undefined> {
+): Promise<InspectedContainer | undefined> {
   const container = await engine.inspect(id, signal)
   if (container === undefined) return undefined
   if (!isRunning(container)) return { container, services: [] }
@@ -39,7 +38,7 @@ export async function inspectContainer(
   const linked = mode === undefined ? undefined : await engine.inspect(mode, signal)
   const { services, notes } = servicesOf(container, rules, linked)
   for (const note of notes) log.info({ container: container.Name }, note)
-  const settled = services.flatMap((options) => {
+  const resolved = services.flatMap((options) => {
     try {
       return [resolveService(options, ttl, rules.hostName)]
     } catch (error) {
@@ -48,5 +47,5 @@ export async function inspectContainer(
       return []
     }
   })
-  return { container, services: settled }
+  return { container, services: resolved }
 }

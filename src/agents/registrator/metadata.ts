@@ -1,59 +1,56 @@
 /**
- * What a container says of its services, by registrator's rules. Pure.
+ * Derives service names, ids, tags and attributes from a container's ports, environment and labels, by Registrator's rules.
  *
- * Owns: names, ids, tags and attributes from ports, environment and labels. Leaves to others: addresses (`addresses.ts`), checks
- * (`check-labels.ts`), settling them (service), asking the engine.
+ * `SERVICE_<KEY>` and `SERVICE_<port>_<KEY>` come from the environment and from labels. The form with a port takes precedence. Labels
+ * override the environment, which mostly comes from the image, so that the operator can override the image's author.
  *
- * `SERVICE_<KEY>` and `SERVICE_<port>_<KEY>` come from the environment and from labels. For a port wins over for all. Labels win over
- * the environment, most of which is the image's: who runs a container has to be able to say otherwise than who built it.
- *
- * The environment also holds the program's own secrets, such as `SERVICE_PASSWORD`, and attributes are public. So of the environment only
- * our settings count, and the variables that the operator names.
+ * The environment also holds secrets such as `SERVICE_PASSWORD`, and attributes are public. So only known settings and the variables that
+ * the operator lists are read from it.
  */
 import type { ServiceOptions } from '../register/service.ts'
 import { type AddressRules, addressAt, type Port, portsOf } from './addresses.ts'
-import { asksForCheck, type CheckRules, checkOf, defaultCheckOf, initialStatusOf } from './check-labels.ts'
+import { type CheckRules, checkOf, declaresCheck, defaultCheckOf, initialStatusOf } from './check-labels.ts'
 import { type Container, healthOf } from './container.ts'
 
 export interface ContainerRules extends AddressRules, CheckRules {
-  /** Stands in ids. */
+  /** Used in default ids. */
   readonly hostName: string
-  /** Only containers that name their service. */
+  /** Register only containers that set a service name. */
   readonly explicit: boolean
-  /** For every service, separated by commas. */
+  /** Comma-separated tags that are added to every service. */
   readonly tags: string
-  /** What a container counts as while its HEALTHCHECK has no result, or its own check cannot be run; `critical`. */
+  /** The status of a container while its HEALTHCHECK has no result, or its own check cannot be run. Default: `critical`. */
   readonly initialStatus?: 'passing' | 'critical'
-  /** Variables that become attributes, as `SERVICE_REGION`, also in their form for one port. Default: none. */
+  /** Variables that become attributes, such as `SERVICE_REGION`, including their per-port form. Default: none. */
   readonly envAttrs?: readonly string[] | 'all' | undefined
 }
 
 const PREFIX = 'SERVICE_'
-/** Keys that are no attributes. */
+/** Keys that are settings rather than attributes. */
 const SETTING = /^(?:name|id|tags|ignore|check_.*)$/s
 
-/** What came of a container. */
+/** The services derived from a container. */
 export interface ContainerServices {
   readonly services: readonly ServiceOptions[]
-  /** What is left out or taken otherwise, and why, for the log. */
+  /** Log messages about values that were ignored or adjusted. */
   readonly notes: readonly string[]
 }
 
-/** @param linked the container whose network this one shares (`--net=container:…`), where that is so. */
+/** @param linked The container whose network this one shares (`--net=container:…`), if any. */
 export function servicesOf(
   container: Container,
   rules: ContainerRules,
   linked: Container | undefined,
 ): ContainerServices {
   const notes: string[] = []
-  const ports = portsOf(container).filter(({ hostPort, exposed, isOwn }) => {
-    if (rules.internal || isOwn || hostPort !== 0) return true
+  const ports = portsOf(container).filter(({ hostPort, exposed, isDirect }) => {
+    if (rules.internal || isDirect || hostPort !== 0) return true
     notes.push(`not registered: port ${exposed} is not published`)
     return false
   })
   const services: ServiceOptions[] = []
   for (const port of ports) {
-    const service = serviceAt(container, port, rules, { isGroup: ports.length > 1, linked, notes })
+    const service = serviceAt(container, port, rules, { hasSeveralPorts: ports.length > 1, linked, notes })
     if (service === undefined) continue
     if (services.some(({ name, id }) => name === service.name && id === service.id)) {
       notes.push(`not registered: port ${port.exposed} would be a second "${service.id}" of "${service.name}"`)
@@ -62,8 +59,8 @@ export function servicesOf(
   return { services, notes: [...new Set(notes)] }
 }
 
-interface Around {
-  readonly isGroup: boolean
+interface PortContext {
+  readonly hasSeveralPorts: boolean
   readonly linked: Container | undefined
   readonly notes: string[]
 }
@@ -72,7 +69,7 @@ function serviceAt(
   container: Container,
   port: Port,
   rules: ContainerRules,
-  { isGroup, linked, notes }: Around,
+  { hasSeveralPorts, linked, notes }: PortContext,
 ): ServiceOptions | undefined {
   const { exposed, proto } = port
   const { all, forPort, withheld } = metadataOf(container, exposed, rules)
@@ -83,27 +80,27 @@ function serviceAt(
     notes.push(`not registered: port ${exposed} has no SERVICE_NAME`)
     return undefined
   }
-  const own = addressAt(container, port, rules, linked)
-  if (own === undefined) {
+  const address = addressAt(container, port, rules, linked)
+  if (address === undefined) {
     notes.push(`not registered: port ${exposed} has no address`)
     return undefined
   }
   const image = container.Config?.Image ?? ''
-  const suffix = isGroup && forPort['name'] === undefined ? `-${exposed}` : ''
+  const suffix = hasSeveralPorts && forPort['name'] === undefined ? `-${exposed}` : ''
   const attrs = Object.entries(metadata).filter(([key, value]) => value !== '' && !SETTING.test(key))
   if (withheld.length > 0)
     notes.push(`not published: ${withheld.join(', ')}. For attributes, use labels or name the variables in --env-attrs`)
   const containerName = (container.Name ?? container.Id.slice(0, 12)).replace(/^\//, '')
-  const ownCheck = checkOf(metadata, own, rules, notes)
-  // A check of its own comes first, then the image's, then the one for all.
+  const ownCheck = checkOf(metadata, address, rules, notes)
+  // Precedence: the service's own check, then the image's HEALTHCHECK, then the default check.
   const hasHealthcheck = healthOf(container) !== undefined
   const check = ownCheck ?? (hasHealthcheck ? undefined : defaultCheckOf(rules, proto))
-  // One that asks for a check and gets none keeps its initial status.
-  const checkedElsewhere = check === undefined && (hasHealthcheck || asksForCheck(metadata))
+  // A service that declares an unusable check keeps its initial status.
+  const checkedElsewhere = check === undefined && (hasHealthcheck || declaresCheck(metadata))
   return {
     name: `${given || imageName(image)}${suffix}`,
     id: id === '' ? `${rules.hostName}:${containerName}:${exposed}${proto === 'udp' ? ':udp' : ''}` : id,
-    ...{ ...own, proto, exposedPort: exposed, agent: rules.hostName, attrs: Object.fromEntries(attrs) },
+    ...{ ...address, proto, exposedPort: exposed, agent: rules.hostName, attrs: Object.fromEntries(attrs) },
     tags: [...splitTags(tags), ...splitTags(rules.tags), ...(proto === 'udp' ? ['udp'] : [])],
     ...(check === undefined ? {} : { check }),
     ...(checkedElsewhere
@@ -145,18 +142,18 @@ function keyOf(name: string): { readonly port: string | undefined; readonly key:
   return { port, key }
 }
 
-/** What has no value says nothing. */
+/** Splits `NAME=value`. A variable without `=` is ignored. */
 function splitPair(pair: string): readonly (readonly [string, string])[] {
   const at = pair.indexOf('=')
   return at < 0 ? [] : [[pair.slice(0, at), pair.slice(at + 1)]]
 }
 
-/** `registry:5000/team/web:v2@sha256:…` → `web`; of an image that is named by its digest alone, `web@sha256`. */
+/** `registry:5000/team/web:v2@sha256:…` gives `web`. An image with a digest but no tag gives `web@sha256`. */
 function imageName(image: string): string {
   return image.split('/').at(-1)?.split(':')[0] ?? ''
 }
 
-/** At commas that have no backslash before them; blanks belong to a tag. */
+/** Splits at commas that are not escaped with a backslash. Spaces are kept. */
 function splitTags(text: string): readonly string[] {
   return text
     .split(/(?<!\\),/)

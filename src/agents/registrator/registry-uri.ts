@@ -1,18 +1,18 @@
 /**
- * Registrator's name for a store: `etcd://host:port,host:port/prefix`.
+ * Parses a store URI in Registrator's syntax, `etcd://host:port,host:port/prefix`, into endpoints, a layout, and a prefix or domain.
  *
- * Owns: reading it into endpoints, layout and place. `etcds` and `skydns2s` ask with TLS.
+ * The schemes `etcds` and `skydns2s` use TLS.
  */
 import { RegisterError } from '../../catalog/errors.ts'
 import type { LayoutName } from '../../catalog/layouts/layout.ts'
 
-export interface Registry {
+export interface RegistryUri {
   readonly layout: LayoutName
-  /** Client URLs. Empty: as configured elsewhere. */
+  /** Client URLs. If empty, the endpoints come from the other settings. */
   readonly endpoints: readonly string[]
-  /** Of services; undefined: it has none. */
+  /** The services directory. Undefined for SkyDNS. */
   readonly prefix: string | undefined
-  /** Of SkyDNS; undefined: the default. */
+  /** The SkyDNS domain. Undefined means the default. */
   readonly domain: string | undefined
 }
 
@@ -23,8 +23,8 @@ const SCHEMES: Readonly<Record<string, { readonly layout: LayoutName; readonly s
   skydns2s: { layout: 'skydns2-plain', scheme: 'https' },
 }
 
-/** Without a path services stand at the root, as with the old registrator. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
-export function parseRegistry(text: string): Registry {
+/** Without a path, services are stored at the root, as with the original Registrator. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
+export function parseRegistry(text: string): RegistryUri {
   const match = /^([a-z0-9]+):\/\/([^/?#]*)(\/[^?#]*)?(?:[?#].*)?$/i.exec(text.trim())
   const known = SCHEMES[match?.[1]?.toLowerCase() ?? '']
   if (match === null || known === undefined) {
@@ -34,7 +34,7 @@ export function parseRegistry(text: string): Registry {
       `"${text}" is not a registry URI: expected HOST:PORT/PREFIX after one of ${schemes.join(', ')}`,
     )
   }
-  const path = `/${unescaped(match[3] ?? '')
+  const path = `/${tryDecodePath(match[3] ?? '')
     .split('/')
     .filter((part) => part !== '')
     .join('/')}`
@@ -48,7 +48,7 @@ export function parseRegistry(text: string): Registry {
   }
 }
 
-function unescaped(path: string): string {
+function tryDecodePath(path: string): string {
   try {
     return decodeURIComponent(path)
   } catch {

@@ -1,11 +1,10 @@
 /**
- * Entries that an earlier registrator of this host left behind.
+ * Removes entries that an earlier registrator on this host left behind, in the layouts `registrator` and `json`. Other layouts rely on
+ * their TTL.
  *
- * Owns: telling them from those of others, and removing them. Layouts `registrator` and `json`; elsewhere the TTL does it.
- *
- * An entry is ours to remove when its id begins with our host name, nothing here registers it, and it is a registrator's: its
- * record names our host as its agent, or it has none, as those of the old registrator, which may never end by themselves. A name with
- * a slash is told from a service in another registrator's directory below ours by the record alone.
+ * An entry is stale if its id starts with our host name, this agent does not register it, and a registrator wrote it. That is the case if
+ * its record has our host as `agent`, or if it has no record, like the original Registrator's entries, which may never expire. Only the
+ * record distinguishes a service name with a slash from a service of another registrator whose prefix is below ours.
  */
 import { META_NAME } from '../../catalog/layouts/services.ts'
 import { parseAddress } from '../../catalog/names.ts'
@@ -14,30 +13,30 @@ import type { AgentLog } from '../log.ts'
 import type { Agent } from '../register/agent.ts'
 import type { KeyStore } from '../register/ports.ts'
 
-/** Entries that are looked at; of more the rest is left to its TTL. */
+/** The most entries read from one listing. Any others are left to their TTL. */
 const ENTRIES_MAX = 200_000
 
 export interface StaleOptions {
   readonly store: KeyStore
-  /** Directory of the services, clean. */
+  /** The normalized path of the services directory. */
   readonly prefix: string
   readonly hostName: string
   readonly agent: Agent
   readonly log: AgentLog
 }
 
-interface Entry {
+interface StoredInstance {
   value: string | undefined
   meta: string | undefined
 }
 
-/** Removes them; how many. @throws ClientError; the signal's reason. */
+/** Removes the stale entries and returns their number. @throws ClientError; the signal's reason. */
 export async function removeStale(options: StaleOptions, signal: AbortSignal): Promise<number> {
   const { store, prefix, hostName, agent, log } = options
   const root = prefix === '/' ? '' : prefix
-  /** By the directory of the service and the id. */
-  const services = new Map<string, Map<string, Entry>>()
-  // Addresses before records: a sidecar that registers meanwhile writes its record first, so an address has one when we look.
+  /** Entries by service directory and instance id. */
+  const services = new Map<string, Map<string, StoredInstance>>()
+  // Read addresses before records. A sidecar that registers meanwhile writes its record first, so we never see its address without it.
   for (const [path, value] of await store.list(prefix, ENTRIES_MAX, signal)) {
     const at = path.lastIndexOf('/')
     const [directory, id] = [path.slice(0, at), path.slice(at + 1)]
@@ -45,7 +44,7 @@ export async function removeStale(options: StaleOptions, signal: AbortSignal): P
     services.set(directory, (services.get(directory) ?? new Map()).set(id, { value, meta: undefined }))
   }
   for (const [directory, entries] of services) {
-    // What has a record alone has a TTL, too; it is taken along where there is more to look at.
+    // A record without an address has a TTL, so such records are searched only in directories that also have an address of this host.
     for (const [path, meta] of await store.list(`${directory}/${META_NAME}`, ENTRIES_MAX, signal)) {
       const id = path.slice(path.lastIndexOf('/') + 1)
       if (id.startsWith(`${hostName}:`) && meta !== undefined) entries.set(id, { value: entries.get(id)?.value, meta })
@@ -56,7 +55,7 @@ export async function removeStale(options: StaleOptions, signal: AbortSignal): P
     const service = directory.slice(root.length + 1)
     for (const [id, entry] of entries) {
       const path = `${directory}/${id}`
-      if (agent.has(`${service}/${id}`) || !isRegistrators(service, id, entry, hostName)) continue
+      if (agent.has(`${service}/${id}`) || !isFromOurRegistrator(service, id, entry, hostName)) continue
       if (entry.value !== undefined) await store.removeIf(path, entry.value, signal)
       if (entry.meta !== undefined) await store.removeIf(`${directory}/${META_NAME}/${id}`, entry.meta, signal)
       log.info({ service, id }, 'removed a stale entry')
@@ -66,14 +65,14 @@ export async function removeStale(options: StaleOptions, signal: AbortSignal): P
   return removed
 }
 
-function isRegistrators(service: string, id: string, { value, meta }: Entry, hostName: string): boolean {
+function isFromOurRegistrator(service: string, id: string, { value, meta }: StoredInstance, hostName: string): boolean {
   const record = parseRecord(service, id, meta ?? value ?? '')
   const isNested = service.includes('/')
   if (record === undefined) return !isNested && value !== undefined && parseAddress(value) !== undefined
   return record.agent === hostName && (!isNested || nameIn(meta ?? value ?? '') === service)
 }
 
-/** The name that a record has, which is that of its key below the directory for which it was written. */
+/** The `name` field of a record: the service's path relative to the prefix of the registrator that wrote it. */
 function nameIn(record: string): unknown {
   return (JSON.parse(record) as { readonly name?: unknown }).name
 }

@@ -1,17 +1,16 @@
 /**
- * Which version of the engine's API is spoken. Pure.
+ * Negotiates the version of the engine's API.
  *
- * Owns: choosing one that both sides know. An engine takes a path without a version for its newest, and a proxy before it may let
- * only those with one through.
+ * An engine treats a path without a version as its newest API, but a proxy in front of it may allow only paths with a version.
  */
 
-/** The newest that this was tried with. */
+/** The newest API version that this code was tested with. */
 const NEWEST = '1.44'
 
-/** The beginning of paths, as `/v1.44`; empty when the answer to `GET /version` tells none. */
-export function versionPath(said: unknown): string {
-  if (typeof said !== 'object' || said === null) return ''
-  const { ApiVersion: max, MinAPIVersion: min } = said as {
+/** Returns the path prefix, such as `/v1.44`, for a response to `GET /version`. Empty if the response has no valid version. */
+export function versionPath(json: unknown): string {
+  if (typeof json !== 'object' || json === null) return ''
+  const { ApiVersion: max, MinAPIVersion: min } = json as {
     readonly ApiVersion?: unknown
     readonly MinAPIVersion?: unknown
   }
@@ -20,8 +19,8 @@ export function versionPath(said: unknown): string {
   return `/v${chosen}`
 }
 
-function isVersion(said: unknown): said is string {
-  return typeof said === 'string' && /^\d{1,4}\.\d{1,4}$/.test(said)
+function isVersion(value: unknown): value is string {
+  return typeof value === 'string' && /^\d{1,4}\.\d{1,4}$/.test(value)
 }
 
 function isOlder(one: string, other: string): boolean {

@@ -17,7 +17,7 @@ const TEST_MS = 60_000
 async function rig() {
   const warnings: { readonly fields: { readonly id?: string }; readonly line: string }[] = []
   const warn = (fields: object, line: string): void => void warnings.push({ fields, line })
-  const all = await followerRig({ log: { ...SILENT, warn }, againMs: 20 })
+  const all = await followerRig({ log: { ...SILENT, warn }, retryMs: 20 })
   const { fake, follower, store, has } = all
   const web = fake.run(WEB)
   const odd = fake.run({ name: 'odd', ports: { '1/tcp': 1 } })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { engineTarget, readEngineTls } from '../../../src/agents/engine-target.ts'
 import { Engine } from '../../../src/agents/registrator/engine.ts'
-import { eventOf } from '../../../src/agents/registrator/engine-json.ts'
+import { parseEvent } from '../../../src/agents/registrator/engine-json.ts'
 import { versionPath } from '../../../src/agents/registrator/version.ts'
 import { TestAuthority } from '../../support/certificates.ts'
 import { FakeEngine } from '../../support/fake-engine.ts'
@@ -101,7 +101,7 @@ test.each([
     { Type: 'network', Action: 'connect', Actor: { ID: 'a', Attributes: { name: 'n' } } },
     { id: 'a', isRemoval: false },
   ],
-])('events of %s: %j', (_, said, event) => expect(eventOf(said)).toEqual(event))
+])('events of %s: %j', (_, said, event) => expect(parseEvent(said)).toEqual(event))
 
 test("Podman's names for what happens take a container out, and its answer about one that is gone", async () => {
   const { fake, follower, has, lacks } = await followerRig()

@@ -191,8 +191,8 @@ test.each(['hangs', 'fails'] as const)(
     const lines: string[] = []
     const warn = (_: object, line: string): void => void lines.push(line)
     const { fake, store, follower, has, lacks, listings } = await followerRig({
-      lookMs: 50,
-      againMs: 50,
+      inspectMs: 50,
+      retryMs: 50,
       log: { ...SILENT, warn },
     })
     const first = fake.run({ name: 'first', ports: { '80/tcp': 9_000 } })
