@@ -5,7 +5,7 @@ import type { Socket } from 'node:net'
 import process from 'node:process'
 import { setTimeout as rest } from 'node:timers/promises'
 import { DocumentSource } from '../../src/agents/render/document-source.ts'
-import { Follower } from '../../src/agents/render/follower.ts'
+import { PathFollower } from '../../src/agents/render/follower.ts'
 import { Group } from '../../src/agents/rollout/group.ts'
 import { awaitOutcome } from '../../src/agents/rollout/progress.ts'
 import { Supervisor } from '../../src/agents/supervisor/supervisor.ts'
@@ -70,7 +70,7 @@ async function costOf(cluster: Cluster, count: number): Promise<{ cpu: number; o
   const signal = AbortSignal.timeout(WAIT_MS_MAX)
   for (let at = 0; at < count; at += 1) {
     const own = stack.use(new MusterClient({ endpoints, syncMs: 0 }))
-    const follower = stack.adopt(new Follower(new DocumentSource(own, LOG), LOG), (one) => one.close())
+    const follower = stack.adopt(new PathFollower(new DocumentSource(own, LOG), LOG), (one) => one.close())
     const times = { settleMs: 0, ttlSeconds: 15, wait: { minMs: 20, maxMs: 1000 } }
     const options = { ...times, client: own, group, name: `copy${at}`, share: 0.25, live: [], log: LOG }
     await follower.follow(new Set([prefix]))

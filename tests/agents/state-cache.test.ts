@@ -3,7 +3,7 @@ import { chmodSync, readdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { loginName } from '../../src/agents/login.ts'
-import { LastGood } from '../../src/agents/render/last-good.ts'
+import { LastGoodKeys } from '../../src/agents/render/last-good.ts'
 import { StateCache } from '../../src/agents/state-cache.ts'
 import { StoreHealth } from '../../src/agents/store-health.ts'
 import { ApiError } from '../../src/client/errors.ts'
@@ -51,7 +51,7 @@ test('it is used only with the same login, and an endpoint in common', async () 
 test('keys that the store refuses leave it', async () => {
   await using cache = new StateCache(await scratchDir(), { kind: 'env', identity: '', origin: ORIGIN }, new LogBook())
   const start = (snapshot) => {
-    const lastGood = new LastGood(new LogBook(), cache)
+    const lastGood = new LastGoodKeys(new LogBook(), cache)
     lastGood.keep('env', ['/a'], lastGood.read('env', { snapshot }, ['/a']))
   }
   const failWith = (error) => () =>

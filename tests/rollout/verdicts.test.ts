@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { SILENT } from '../../src/agents/log.ts'
 import { DocumentSource } from '../../src/agents/render/document-source.ts'
-import { readOnce } from '../../src/agents/render/feed.ts'
+import { readSnapshot } from '../../src/agents/render/feed.ts'
 import { lastGoodSettings, refusalsOf } from '../../src/rollout/confirmed-values.ts'
 import { loadSettings, settingsOf, settingsToWrites } from '../../src/rollout/settings.ts'
 import { startChanges } from '../support/changes-rig.ts'
@@ -16,7 +16,7 @@ test.for([
 ])('what was confirmed for %s is the last good version for %s, with its shape', async ([theirs, ours], { signal }) => {
   const { client } = await startChanges()
   const read = async (path) =>
-    settingsOf(new Map([[path, [...(await readOnce(new DocumentSource(client, SILENT), path, signal)).values]]]))
+    settingsOf(new Map([[path, [...(await readSnapshot(new DocumentSource(client, SILENT), path, signal)).values]]]))
   await put(client, 'db: {hosts: [a, b], port: 1}\nlog: info')
   const [good, expected] = [await read(theirs), await read(ours)]
   await put(client, 'db: {hosts: [c], port: "1", _new: x}')

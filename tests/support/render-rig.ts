@@ -7,7 +7,7 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import { Agent } from '../../src/agents/render/agent.ts'
+import { RenderAgent } from '../../src/agents/render/agent.ts'
 import { readDirectory } from '../../src/agents/render/directory.ts'
 import { DocumentSource } from '../../src/agents/render/document-source.ts'
 import type { ReloadPorts } from '../../src/agents/render/reload.ts'
@@ -50,7 +50,7 @@ export interface RenderRig {
   readonly folder: string
   readonly store: StoreHealth
   readonly log: LogBook
-  readonly agent: Agent
+  readonly agent: RenderAgent
   readonly over: AbortController
   /** Path in the folder. */
   path(name: string): string
@@ -83,8 +83,8 @@ export async function startRenderRig(options: RenderRigOptions = {}): Promise<Re
   const log = new LogBook()
   const store = new StoreHealth(log)
   const source = clientOf([wire.url], { hooks: store.hooks })
-  const hasCommand = options.reloadPorts?.tellChild !== undefined
-  const agent = new Agent({
+  const hasCommand = options.reloadPorts?.notifyChild !== undefined
+  const agent = new RenderAgent({
     source: new DocumentSource(source, log),
     load: () => readDirectory({ directory: folder, prefix: '', wait: undefined, hasCommand }),
     settings: {
@@ -92,8 +92,8 @@ export async function startRenderRig(options: RenderRigOptions = {}): Promise<Re
       syncOnly: false,
       keepStageFile: false,
       hasLogin: false,
-      surroundings: { env: {}, nowMs: Date.now, resolver: NOBODY, utc: true },
-      reloadPorts: { tellChild: undefined, env: {}, ...options.reloadPorts },
+      host: { env: {}, nowMs: Date.now, resolver: NOBODY, utc: true },
+      reloadPorts: { notifyChild: undefined, env: {}, ...options.reloadPorts },
       log,
       ...options.settings,
     },

@@ -4,8 +4,8 @@ import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { EnvFollower } from '../../../src/agents/env/env-follower.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
-import { Follower } from '../../../src/agents/render/follower.ts'
-import { FetchedKeys, FollowedKeys } from '../../../src/agents/render/keys.ts'
+import { PathFollower } from '../../../src/agents/render/follower.ts'
+import { FetchedKeys, FollowedKeys } from '../../../src/agents/render/key-source.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { Log } from '../../../src/platform/logger.ts'
@@ -121,7 +121,7 @@ async function run(flags: EnvFlags, prefixes: readonly string[], argv: readonly 
     await onChange(env.once(keys))
     return await supervisor.done
   }
-  const follower = new Follower(source, log)
+  const follower = new PathFollower(source, log)
   await follower.follow(new Set(prefixes))
   env.follow(follower, group?.stage(follower, prefixes, env) ?? new FollowedKeys(follower), supervisor.ending)
   const status = await supervisor.done

@@ -1,12 +1,12 @@
 /** The flags that `muster run`, `env` and `render` share about their program. */
 import { InvalidArgumentError, Option } from 'commander'
-import { DURATION_MAX, DURATION_MS_MAX, parseWait, type Wait } from '../../../src/agents/render/duration.ts'
+import { type DebounceWait, DURATION_MAX, DURATION_MS_MAX, parseWait } from '../../../src/agents/render/duration.ts'
 import { parseSignal } from '../../../src/agents/render/fields.ts'
 import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { keyPath } from '../cli/connection.ts'
 import { timeMs } from '../cli/go-values.ts'
 
-const WAIT_DEFAULT: Wait = { minMs: 1_000, maxMs: 10_000 }
+const WAIT_DEFAULT: DebounceWait = { minMs: 1_000, maxMs: 10_000 }
 
 export interface KillFlags {
   readonly killSignal: NodeJS.Signals
@@ -31,7 +31,7 @@ export interface EnvironmentFlags {
   readonly allowMissing?: readonly string[]
   readonly pristine?: boolean
   readonly upcase: boolean
-  readonly wait: Wait
+  readonly wait: DebounceWait
 }
 
 export function environmentOptions(): readonly Option[] {
@@ -70,7 +70,7 @@ export function durationOf(text: string): number {
   throw new InvalidArgumentError(`expected a duration from 0 to ${DURATION_MAX}`)
 }
 
-export function waitOf(text: string): Wait {
+export function waitOf(text: string): DebounceWait {
   const wait = parseWait(text)
   if (wait === undefined)
     throw new InvalidArgumentError(`expected a duration, or two like 2s:10s, up to ${DURATION_MAX}`)

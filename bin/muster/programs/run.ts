@@ -6,7 +6,7 @@ import type { Command } from 'commander'
 import { loginName } from '../../../src/agents/login.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
-import { Follower } from '../../../src/agents/render/follower.ts'
+import { PathFollower } from '../../../src/agents/render/follower.ts'
 import { livePathAmong } from '../../../src/agents/rollout/staged-keys.ts'
 import { Configuration } from '../../../src/agents/run/configuration.ts'
 import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
@@ -130,7 +130,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   const source = new DocumentSource(streams, log)
   if (directory !== undefined) await templates?.followTemplates(directory, source, configuration, options)
   else {
-    const follower = stack.adopt(new Follower(source, log), (one) => one.close())
+    const follower = stack.adopt(new PathFollower(source, log), (one) => one.close())
     await follower.follow(new Set(prefixes))
     configuration.stage(follower, prefixes)
   }

@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseListen } from '../../../src/agents/ambassador/settings.ts'
-import type { Wait } from '../../../src/agents/render/duration.ts'
+import type { DebounceWait } from '../../../src/agents/render/duration.ts'
 import { type ConfdSettings, INTERVAL_S_MAX, readConfdSettings } from '../../../src/agents/render/settings-file.ts'
 import type { HostPort } from '../../../src/catalog/names.ts'
 import { messageOf } from '../../../src/platform/coded-error.ts'
@@ -62,7 +62,7 @@ export interface RenderFlags extends ConnectionFlags, CacheFlags, KillFlags {
   readonly clientInsecure?: boolean
   readonly quiet?: boolean
   readonly verbose?: boolean
-  readonly wait?: Wait
+  readonly wait?: DebounceWait
   readonly statusAddr?: HostPort
   readonly reloadSignal?: NodeJS.Signals
   readonly restart?: boolean

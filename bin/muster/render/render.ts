@@ -9,13 +9,13 @@ import { resolve } from 'node:path'
 import process from 'node:process'
 import type { Command } from 'commander'
 import { loginName } from '../../../src/agents/login.ts'
-import { Agent } from '../../../src/agents/render/agent.ts'
+import { RenderAgent } from '../../../src/agents/render/agent.ts'
 import { KEYS_MAX, readDirectory } from '../../../src/agents/render/directory.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import { GoodFiles } from '../../../src/agents/render/good-files.ts'
-import { SYSTEM_NAMES } from '../../../src/agents/render/names.ts'
 import { WAIT_DEFAULT } from '../../../src/agents/render/resource.ts'
 import { renderPages } from '../../../src/agents/render/status-pages.ts'
+import { SYSTEM_RESOLVER } from '../../../src/agents/render/system-resolver.ts'
 import type { JobSettings } from '../../../src/agents/render/template-job.ts'
 import { serveStatus } from '../../../src/agents/status-server.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
@@ -104,7 +104,7 @@ async function run(
   const reloadsBlindly = (): boolean =>
     !restarts && agent.jobs.every(({ resource }) => resource.checkCommand === undefined)
   const group = groupOf(flags, { client, supervisor, goodFiles, reloadsBlindly, wait: flags.wait ?? WAIT_DEFAULT, log })
-  const agent: Agent = new Agent({
+  const agent: RenderAgent = new RenderAgent({
     stager: group,
     cache,
     source: new DocumentSource(client, log),
@@ -133,7 +133,7 @@ async function run(
       await child?.start()
     } else {
       void agent.ready.then(() => (goodFiles ?? supervisor).start())
-      await (mode === 'every' ? agent.every(settings.intervalMs, ending) : agent.follow(ending))
+      await (mode === 'every' ? agent.poll(settings.intervalMs, ending) : agent.follow(ending))
     }
     return (await child?.done) ?? 0
   } finally {
@@ -163,8 +163,8 @@ function workSettings(
     noop: settings.noop,
     syncOnly: settings.syncOnly,
     keepStageFile: settings.keepStageFile,
-    surroundings: { env: process.env, nowMs: Date.now, resolver: SYSTEM_NAMES, utc: false },
-    reloadPorts: { tellChild: child === undefined ? undefined : tellChild, env: process.env },
+    host: { env: process.env, nowMs: Date.now, resolver: SYSTEM_RESOLVER, utc: false },
+    reloadPorts: { notifyChild: child === undefined ? undefined : tellChild, env: process.env },
     log,
   }
 }

@@ -5,12 +5,12 @@ import { pause } from '../../platform/backoff.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { Log } from '../../platform/logger.ts'
 import { Debounce } from '../render/debounce.ts'
-import type { Wait } from '../render/duration.ts'
+import type { DebounceWait } from '../render/duration.ts'
 import { RenderError } from '../render/errors.ts'
 import type { Snapshot } from '../render/feed.ts'
-import type { Follower } from '../render/follower.ts'
-import type { Keys, KeysUser } from '../render/keys.ts'
-import { LastGood } from '../render/last-good.ts'
+import type { PathFollower } from '../render/follower.ts'
+import type { KeyConsumer, KeySource } from '../render/key-source.ts'
+import { LastGoodKeys } from '../render/last-good.ts'
 import type { StateCache } from '../state-cache.ts'
 import { environmentOf, mergeEnvironments, type ProgramEnvironment } from './environment.ts'
 
@@ -22,7 +22,7 @@ export interface EnvFollowerOptions {
   /** A version in a rollout group records only keys. So a participant cannot distinguish an empty directory from a missing one. */
   readonly isInGroup: boolean
   readonly upcase: boolean
-  readonly wait: Wait
+  readonly wait: DebounceWait
   /**
    * A change is applied to a running command after a random delay of up to this many milliseconds, so that its instances do not all restart
    * at once.
@@ -38,9 +38,9 @@ const CONSUMER_NAME = 'env'
 /** An environment counts as good once the command has run with it for this long. */
 const TRIAL_MS = 3_000
 
-export class EnvFollower implements KeysUser {
+export class EnvFollower implements KeyConsumer {
   readonly #options: EnvFollowerOptions
-  readonly lastGood: LastGood
+  readonly lastGood: LastGoodKeys
   #current: ProgramEnvironment | undefined
   #problem: string | undefined
   #checkNow: () => void = () => undefined
@@ -50,7 +50,7 @@ export class EnvFollower implements KeysUser {
 
   constructor(options: EnvFollowerOptions) {
     this.#options = options
-    this.lastGood = new LastGood(options.log, options.cache)
+    this.lastGood = new LastGoodKeys(options.log, options.cache)
   }
 
   get problem(): string | undefined {
@@ -63,7 +63,7 @@ export class EnvFollower implements KeysUser {
   }
 
   /** Builds the variables from keys that were read once. @throws RenderError if the program must not start with them. */
-  once(keys: Keys): ProgramEnvironment {
+  once(keys: KeySource): ProgramEnvironment {
     const { prefixes } = this.#options
     const snapshots = this.lastGood.read(CONSUMER_NAME, keys, prefixes) ?? []
     const variables = this.#environment(snapshots)
@@ -72,7 +72,7 @@ export class EnvFollower implements KeysUser {
   }
 
   /** Runs until the signal aborts. @param follower Must already follow the prefixes. */
-  follow(follower: Follower, keys: Keys, signal: AbortSignal): void {
+  follow(follower: PathFollower, keys: KeySource, signal: AbortSignal): void {
     if (signal.aborted) return
     const { prefixes, wait } = this.#options
     this.#checkNow = () =>
@@ -82,7 +82,7 @@ export class EnvFollower implements KeysUser {
       )
     const debounce = new Debounce(wait, this.#checkNow)
     const unlisten = prefixes.map((prefix) => follower.peek(prefix)?.listen(() => debounce.change()))
-    unlisten.push(this.lastGood.afterPatience(CONSUMER_NAME, prefixes, () => debounce.change()))
+    unlisten.push(this.lastGood.afterGracePeriod(CONSUMER_NAME, prefixes, () => debounce.change()))
     debounce.change()
     signal.addEventListener('abort', () => {
       for (const end of unlisten) end?.()

@@ -1,8 +1,7 @@
 /**
- * All templates of a directory.
+ * Renders all templates of a directory: once, at an interval, or on each change. It also reloads the directory and logs its problems.
  *
- * Owns: once, every so often, or at each change; reading the directory again; what is said of it. Leaves to others: the files (file-group),
- * the store (follower), signals and words (the command).
+ * `file-group.ts` writes the files, `follower.ts` follows the store, and the CLI handles signals and arguments.
  */
 
 import { pause } from '../../platform/backoff.ts'
@@ -13,17 +12,17 @@ import { Backoff } from './backoff.ts'
 import type { BrokenResource, ResourceDirectory } from './directory.ts'
 import type { FeedSource } from './feed.ts'
 import { FileGroup } from './file-group.ts'
-import { Follower } from './follower.ts'
-import { FetchedKeys, FollowedKeys, type Keys, type KeysUser, type Stager } from './keys.ts'
-import { LastGood } from './last-good.ts'
+import { PathFollower } from './follower.ts'
+import { FetchedKeys, FollowedKeys, type KeyConsumer, type KeySource, type Stager } from './key-source.ts'
+import { LastGoodKeys } from './last-good.ts'
 import { groupByReaders, readersOf } from './readers.ts'
 import type { TemplateResource } from './resource.ts'
 import { type JobSettings, TemplateJob } from './template-job.ts'
 
-/** The longest that a timer can wait. Milliseconds. */
+/** The longest delay that a timer supports. */
 const FOREVER_MS = 2 ** 31 - 1
 
-export interface AgentOptions {
+export interface RenderAgentOptions {
   readonly source: FeedSource
   /** Reads the directory. @throws RenderError */
   readonly load: () => ResourceDirectory
@@ -32,46 +31,46 @@ export interface AgentOptions {
   readonly cache?: StateCache | undefined
   readonly stager?: Stager | undefined
   /** Followed and staged together with the keys of the templates. */
-  readonly morePaths?: readonly string[]
+  readonly extraPaths?: readonly string[]
 }
 
-export class Agent implements KeysUser {
-  readonly lastGood: LastGood
-  readonly #options: AgentOptions
-  readonly #follower: Follower
+export class RenderAgent implements KeyConsumer {
+  readonly lastGood: LastGoodKeys
+  readonly #options: RenderAgentOptions
+  readonly #follower: PathFollower
   #jobs: readonly TemplateJob[] = []
   #groups: readonly FileGroup[] = []
   #broken: readonly BrokenResource[] = []
   #unlisten: (() => void)[] = []
-  /** Somebody looks at the directory. */
-  #hasBegun = false
-  /** Reading the directory again, one after the other. */
+  /** `poll` or `follow` has been called. */
+  #hasStarted = false
+  /** Serializes the reloads of the directory. */
   #rereading: Promise<void> = Promise.resolve()
-  /** The directory was read again, and nobody has looked at it yet. */
-  #isNew = false
+  /** The directory was reloaded, and its templates have not been rendered yet. */
+  #hasNewDirectory = false
   #wake: () => void = () => undefined
-  #allGood: () => void = () => undefined
-  /** Resolves when every file has been as it should be at least once. */
+  #resolveReady: () => void = () => undefined
+  /** Resolves when every file has been up to date at least once. */
   readonly ready: Promise<void> = new Promise((resolve) => {
-    this.#allGood = resolve
+    this.#resolveReady = resolve
   })
 
-  constructor(options: AgentOptions) {
+  constructor(options: RenderAgentOptions) {
     this.#options = options
-    this.lastGood = new LastGood(options.log, options.cache)
-    this.#follower = new Follower(options.source, options.log)
+    this.lastGood = new LastGoodKeys(options.log, options.cache)
+    this.#follower = new PathFollower(options.source, options.log)
   }
 
   get jobs(): readonly TemplateJob[] {
     return this.#jobs
   }
 
-  /** Files of the directory that make no template. */
+  /** The resource files that could not be loaded. */
   get broken(): readonly BrokenResource[] {
     return this.#broken
   }
 
-  /** How often keys were read again because the store had lost their history, or too much had happened. */
+  /** How often keys were read again because the store had lost their history, or too many changes had happened. */
   get resyncs(): number {
     return this.#follower.resyncs
   }
@@ -82,62 +81,68 @@ export class Agent implements KeysUser {
     return this.#broken.find(({ name }) => !this.#jobs.some(({ resource }) => resource.name === name))?.error.message
   }
 
-  get failedTemplate(): KeysUser['failedTemplate'] {
+  get failedTemplate(): KeyConsumer['failedTemplate'] {
     const failed = this.#jobs.find(({ state }) => state.error !== undefined)
     return failed && { name: failed.resource.name, code: failed.state.error?.code }
   }
 
   async refresh(): Promise<void> {
-    // Once more if the directory was read again meanwhile, since that has stopped the work.
+    // Repeat if the directory was reloaded meanwhile, since a reload stops the jobs.
     for (let rereading: Promise<void> | undefined; rereading !== this.#rereading; ) {
       rereading = this.#rereading
       await rereading
       for (const group of this.#groups) for (const job of group.jobs) group.change(job)
-      await Promise.all(this.#groups.map((group) => group.hurry()))
+      await Promise.all(this.#groups.map((group) => group.flush()))
     }
   }
 
-  /** Puts the files back with which the command last ran. See `GoodFiles`. */
+  /** Restores the files with which the command last ran. See `GoodFiles`. */
   async restore(): Promise<void> {
-    this.lastGood.doubt()
+    this.lastGood.discardPending()
     await this.#rereading
     await Promise.all(this.#groups.map((group) => group.restore()))
-    // The command may have ended before the attempt that restarted it did.
-    this.lastGood.doubt()
+    // The command may have exited before the attempt that restarted it had finished.
+    this.lastGood.discardPending()
   }
 
-  /** Index up to which the store is known for a template; undefined: not at all. */
+  /** The store index up to which a template's keys have been read. Undefined if some have not been read yet. */
   seenIndex({ keys }: TemplateResource): number | undefined {
     const indexes = keys.map((key) => this.#follower.peek(key)?.index)
     return indexes.includes(undefined) ? undefined : Math.max(0, ...indexes.map((index) => index ?? 0))
   }
 
-  /** Looks at everything once. True: there are files, and all are as they should be. @throws RenderError from the directory. */
+  /**
+   * Renders everything once. Returns true if there are templates, and all files are up to date. @throws RenderError if the directory cannot
+   * be read.
+   */
   async once(signal: AbortSignal): Promise<boolean> {
-    this.#fetchAll(this.#take(this.#options.load()))
-    return (await this.#round(signal)) && this.#broken.length === 0 && this.#jobs.length > 0
+    this.#fetchAll(this.#acceptDirectory(this.#options.load()))
+    return (await this.#renderAll(signal)) && this.#broken.length === 0 && this.#jobs.length > 0
   }
 
-  /** Looks at everything every so often, and sooner after a failure, until the signal aborts. @throws RenderError from the directory, at first. */
-  async every(intervalMs: number, signal: AbortSignal): Promise<void> {
-    this.#hasBegun = true
-    this.#fetchAll(this.#take(this.#options.load()))
+  /**
+   * Renders everything at an interval, and sooner after a failure, until the signal aborts. @throws RenderError if the directory cannot be
+   * read at the start.
+   */
+  async poll(intervalMs: number, signal: AbortSignal): Promise<void> {
+    this.#hasStarted = true
+    this.#fetchAll(this.#acceptDirectory(this.#options.load()))
     const backoff = new Backoff()
     while (!signal.aborted) {
-      const good = (await this.#round(signal)) && !this.lastGood.isInUse
+      const good = (await this.#renderAll(signal)) && !this.lastGood.isInUse
       if (good) backoff.reset()
       await this.#rereading
-      if (!this.#isNew) await this.#nap(good ? intervalMs : Math.min(intervalMs, backoff.next()), signal)
-      this.#isNew = false
+      if (!this.#hasNewDirectory) await this.#sleep(good ? intervalMs : Math.min(intervalMs, backoff.next()), signal)
+      this.#hasNewDirectory = false
     }
     await this.#stop()
   }
 
-  /** Follows the store until the signal aborts. @throws RenderError from the directory, at first. */
+  /** Follows the store until the signal aborts. @throws RenderError if the directory cannot be read at the start. */
   async follow(signal: AbortSignal): Promise<void> {
-    this.#hasBegun = true
-    await this.#followAll(this.#take(this.#options.load()))
-    // Where no key is followed nothing else keeps the process alive.
+    this.#hasStarted = true
+    await this.#followAll(this.#acceptDirectory(this.#options.load()))
+    // If no key is followed, nothing else keeps the process alive.
     const alive = setInterval(() => undefined, FOREVER_MS)
     if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }))
     clearInterval(alive)
@@ -146,11 +151,14 @@ export class Agent implements KeysUser {
     await this.#follower.close()
   }
 
-  /** Reads the directory again. When it is broken, what runs goes on, and it is said. @param signal As given to the loop. */
+  /**
+   * Reloads the directory. If that fails, the error is logged and the current jobs continue. @param signal The signal that was passed to
+   * `poll` or `follow`.
+   */
   reread(mode: 'every' | 'follow', signal: AbortSignal): Promise<void> {
     this.#rereading = this.#rereading.then(async () => {
-      // Before anybody looks, there is nothing to read again: two works for one file would be at it side by side.
-      if (signal.aborted || !this.#hasBegun) return
+      // Before the start there is nothing to reload, and two jobs would run concurrently for one file.
+      if (signal.aborted || !this.#hasStarted) return
       let directory: ResourceDirectory
       try {
         directory = this.#options.load()
@@ -161,13 +169,13 @@ export class Agent implements KeysUser {
         )
         return
       }
-      const resources = this.#take(directory)
-      // What runs may take its while, and what comes of it is for the next ones to know.
+      const resources = this.#acceptDirectory(directory)
+      // Running jobs may take a while to stop, and their successors need their final state.
       await this.#stop()
       if (signal.aborted) return
       if (mode === 'follow') await this.#followAll(resources)
       else this.#fetchAll(resources)
-      this.#isNew = true
+      this.#hasNewDirectory = true
       this.#wake()
       this.#options.log.info({ templates: resources.length }, 'the directory was read again')
     })
@@ -175,10 +183,10 @@ export class Agent implements KeysUser {
   }
 
   /**
-   * Tells of what is wrong with the directory. @returns what can be made of the rest, and of files that were good before and are
-   * broken now what they said then.
+   * Logs the problems of the directory. @returns the valid resources, plus the previous definitions of resources that were valid before and
+   * are broken now.
    */
-  #take({ resources, broken }: ResourceDirectory): readonly TemplateResource[] {
+  #acceptDirectory({ resources, broken }: ResourceDirectory): readonly TemplateResource[] {
     const { log } = this.#options
     this.#broken = broken
     for (const { name, warnings } of resources) for (const warning of warnings) log.warn({ template: name }, warning)
@@ -187,8 +195,8 @@ export class Agent implements KeysUser {
     for (const { name, error } of broken) {
       const old = before.get(name)
       if (old !== undefined) kept.push(old)
-      const standing = old === undefined ? 'its file is not written' : 'its earlier settings stay'
-      log.error({ template: name, code: error.code }, `${error.message}; ${standing}`)
+      const consequence = old === undefined ? 'its file is not written' : 'its earlier settings stay'
+      log.error({ template: name, code: error.code }, `${error.message}; ${consequence}`)
     }
     const all = [...resources, ...kept]
     if (all.length + broken.length === 0) log.warn({}, 'there is no template resource (conf.d/*.toml): nothing to do')
@@ -197,17 +205,17 @@ export class Agent implements KeysUser {
     return all
   }
 
-  /** Until the time is over, the signal aborts, or there is a new directory to look at. */
-  async #nap(ms: number, signal: AbortSignal): Promise<void> {
-    const over = new AbortController()
-    this.#wake = () => over.abort()
-    await pause(ms, signal, over.signal)
+  /** Sleeps until the time has passed, the signal aborts, or the directory has been reloaded. */
+  async #sleep(ms: number, signal: AbortSignal): Promise<void> {
+    const wakeUp = new AbortController()
+    this.#wake = () => wakeUp.abort()
+    await pause(ms, signal, wakeUp.signal)
   }
 
   async #followAll(resources: readonly TemplateResource[]): Promise<void> {
-    const paths = [...resources.flatMap(({ keys }) => keys), ...(this.#options.morePaths ?? [])]
+    const paths = [...resources.flatMap(({ keys }) => keys), ...(this.#options.extraPaths ?? [])]
     await this.#follower.follow(new Set(paths))
-    this.#arrange(
+    this.#createJobs(
       resources,
       this.#options.stager?.stage(this.#follower, paths, this) ?? new FollowedKeys(this.#follower),
     )
@@ -215,27 +223,29 @@ export class Agent implements KeysUser {
       for (const job of group.jobs) {
         const feeds = job.resource.keys.flatMap((key) => this.#follower.peek(key) ?? [])
         this.#unlisten.push(...feeds.map((feed) => feed.listen(() => group.change(job))))
-        this.#unlisten.push(this.lastGood.afterPatience(job.resource.dest, job.resource.keys, () => group.change(job)))
+        this.#unlisten.push(
+          this.lastGood.afterGracePeriod(job.resource.dest, job.resource.keys, () => group.change(job)),
+        )
         group.change(job)
       }
     }
-    if (resources.length === 0) this.#looked()
+    if (resources.length === 0) this.#checkReady()
   }
 
-  /** The keys are asked for at each attempt. */
+  /** Creates jobs that fetch their keys at each attempt. */
   #fetchAll(resources: readonly TemplateResource[]): void {
-    this.#arrange(resources, new FetchedKeys(this.#options.source))
+    this.#createJobs(resources, new FetchedKeys(this.#options.source))
   }
 
-  /** Each job takes on what the one before it, for the same file, has come to: that one has to be stopped by now. */
-  #arrange(resources: readonly TemplateResource[], keys: Keys): void {
+  /** Each job inherits the state of the previous job for the same file, which must have stopped by now. */
+  #createJobs(resources: readonly TemplateResource[], keys: KeySource): void {
     const { settings } = this.#options
-    this.lastGood.rearrange()
+    this.lastGood.resetConsumers()
     const states = new Map(this.#jobs.map(({ resource, state }) => [resource.dest, state]))
     this.#jobs = resources.map((resource) => new TemplateJob(resource, settings, states.get(resource.dest)))
     const readers = ({ resource }: TemplateJob): readonly string[] => readersOf(resource, settings)
-    const after = (): void => this.#looked()
-    // Files without a reload of their own go first: the reload of another file may read them.
+    const after = (): void => this.#checkReady()
+    // Files without a reload of their own go first, because the reload of another file may read them.
     const isPlain = (job: TemplateJob): boolean => readers(job).length === 0 && job.resource.checkCommand === undefined
     const plain = this.#jobs
       .filter(isPlain)
@@ -245,7 +255,7 @@ export class Agent implements KeysUser {
       readers,
     ).map((jobs) => {
       const before = async (): Promise<void> => {
-        await Promise.all(plain.filter(({ wait }) => wait.minMs <= group.wait.minMs).map((one) => one.hurry()))
+        await Promise.all(plain.filter(({ wait }) => wait.minMs <= group.wait.minMs).map((one) => one.flush()))
       }
       const group = new FileGroup(jobs, keys, settings, { before, after }, this.lastGood)
       return group
@@ -253,21 +263,21 @@ export class Agent implements KeysUser {
     this.#groups = [...plain, ...others]
   }
 
-  /** One group after the other, until all were looked at or the signal stops them. */
-  async #round(signal: AbortSignal): Promise<boolean> {
+  /** Renders one group after the other, until all are done or the signal aborts. */
+  async #renderAll(signal: AbortSignal): Promise<boolean> {
     const stop = (): void => void this.#stop()
     if (signal.aborted) stop()
     signal.addEventListener('abort', stop, { once: true })
     let good = true
     for (const group of this.#groups) good = (await group.attemptAll()) && good
     signal.removeEventListener('abort', stop)
-    if (this.#jobs.length === 0) this.#looked()
+    if (this.#jobs.length === 0) this.#checkReady()
     return good
   }
 
-  #looked(): void {
+  #checkReady(): void {
     if (this.#broken.length > 0) return
-    if (this.#jobs.every(({ state }) => state.lastSuccessMs !== undefined)) this.#allGood()
+    if (this.#jobs.every(({ state }) => state.lastSuccessMs !== undefined)) this.#resolveReady()
   }
 
   async #stop(): Promise<void> {

@@ -1,5 +1,5 @@
 /**
- * How long to wait after failures: a second, then ever longer, up to a minute, never quite the same.
+ * Exponential backoff with jitter, from one second up to a minute.
  */
 import { exponentialDelayMs } from '../../platform/backoff.ts'
 
@@ -9,13 +9,13 @@ const MS_MAX = 60_000
 export class Backoff {
   #failures = 0
 
-  /** Milliseconds to wait after one more failure. */
+  /** Records a failure, and returns the milliseconds to wait. */
   next(): number {
     this.#failures += 1
     return exponentialDelayMs(this.#failures, MS_MAX, MS_MIN) * (0.75 + Math.random() / 2)
   }
 
-  /** It has succeeded. */
+  /** Call this after a success. */
   reset(): void {
     this.#failures = 0
   }

@@ -1,8 +1,8 @@
 /**
- * From `check_cmd` to a line for the shell, in which `{{.src}}` and `{{.dest}}` are text.
+ * Turns `check_cmd` into a shell command line in which `{{.src}}` and `{{.dest}}` are always literal text.
  *
- * A path that means something to a shell never enters the line. It travels in a variable, whose value no shell reads as code. So a mistake
- * about the quotes around it can fail the check, but runs nothing.
+ * A path with shell metacharacters is never inserted into the line. It is passed in an environment variable, whose value no shell parses as
+ * code. So wrong quotes around it can fail the check, but cannot run anything.
  */
 import { commandLine } from '../../platform/shell-words.ts'
 import { RenderError } from './errors.ts'
@@ -10,31 +10,31 @@ import { BUILTINS } from './template/builtins.ts'
 import { renderTemplate } from './template/evaluate.ts'
 import { parseTemplate } from './template/parser.ts'
 
-/** What would be code to a second shell or another interpreter. */
-const CODE = /[$`'"\\;&|<>()\n]/
-/** The units of a line. A variable stands there by its bare name until its quotes are known. */
+/** Characters that a second shell or another interpreter would treat as code. */
+const SHELL_METACHARS = /[$`'"\\;&|<>()\n]/
+/** The tokens of a command line. A variable appears as its bare name until the quotes around it are known. */
 const TOKEN = /muster_check_(?:src|dest)|\$\(|[\s\S]/g
 
 export interface CheckCommand {
   readonly line: string
-  /** What the line needs in its environment. */
+  /** The environment variables that the line needs. */
   readonly variables: Readonly<Record<string, string>>
 }
 
-/** A part of the line that is still open: quotes, a subshell or a comment. */
-interface Scope {
+/** An open construct in the line: quotes, a subshell or a comment. */
+interface ShellContext {
   readonly closer: string
   hasBlank: boolean
-  /** A path within it has `CODE`. */
-  hasCode?: true
+  /** A path inside it matches `SHELL_METACHARS`. */
+  hasMetachars?: true
 }
 
-/** Whether a check command looks at the new file beside its place, by `{{.src}}`, rather than at what is in place. */
-export function looksBeside(command: string): boolean {
+/** Whether a check command tests the staged file, through `{{.src}}`, rather than the file at the destination. */
+export function checksStagedFile(command: string): boolean {
   return /\{\{[^}]*\.src\b/.test(command)
 }
 
-/** @throws RenderError; errors of templates. */
+/** @throws RenderError; template errors. */
 export function checkCommandOf(source: string, paths: { readonly src: string; readonly dest: string }): CheckCommand {
   const fields = new Map(Object.entries(paths))
   const variables = new Map<string, string>()
@@ -44,25 +44,25 @@ export function checkCommandOf(source: string, paths: { readonly src: string; re
     fields.set(field, `muster_check_${field}`)
   }
   const template = parseTemplate('check_cmd', source, (name) => BUILTINS.has(name))
-  const line = withReferences(renderTemplate(template, BUILTINS, fields), variables)
+  const line = insertVariableReferences(renderTemplate(template, BUILTINS, fields), variables)
   return { line, variables: Object.fromEntries(variables) }
 }
 
-/** Makes each name a reference that expands to one word, within the quotes that the author has put around it. */
-function withReferences(text: string, variables: ReadonlyMap<string, string>): string {
-  const top: Scope = { closer: '', hasBlank: false }
-  const scopes: Scope[] = []
+/** Replaces each variable name by a reference that expands to one word, given the quotes that the author has put around it. */
+function insertVariableReferences(text: string, variables: ReadonlyMap<string, string>): string {
+  const top: ShellContext = { closer: '', hasBlank: false }
+  const scopes: ShellContext[] = []
   let isEscaped = false
   return text.replace(TOKEN, (token, at: number) => {
     const scope = scopes.at(-1) ?? top
     const path = variables.get(token)
     if (path !== undefined) {
-      if (CODE.test(path)) for (const open of scopes) open.hasCode = true
+      if (SHELL_METACHARS.test(path)) for (const open of scopes) open.hasMetachars = true
       return referenceTo(token, scope.closer)
     }
     if (/\s/.test(token)) scope.hasBlank = true
     if (isEscaped) isEscaped = false
-    else if (token === scope.closer) refuseScript(scopes.pop() as Scope)
+    else if (token === scope.closer) rejectQuotedScript(scopes.pop() as ShellContext)
     else if (scope.closer !== "'" && scope.closer !== '\n') {
       isEscaped = token === '\\'
       const closer = closerOf(token, scope.closer === '"', at === 0 || /[\s;&|]/.test(text.charAt(at - 1)))
@@ -77,7 +77,7 @@ function referenceTo(name: string, closer: string): string {
   return closer === "'" ? `'"\${${name}}"'` : `"\${${name}}"`
 }
 
-/** Undefined: the token opens nothing. */
+/** Returns the token that closes this one, or undefined if it opens nothing. */
 function closerOf(token: string, isInDoubleQuotes: boolean, startsWord: boolean): string | undefined {
   if (token === '$(') return ')'
   if (token === '`') return token
@@ -87,9 +87,11 @@ function closerOf(token: string, isInDoubleQuotes: boolean, startsWord: boolean)
   return token === '"' || token === "'" ? token : undefined
 }
 
-/** Several words in quotes are often a script, as in `sh -c 'test -s {{.src}}'`. We cannot quote for whatever reads that. */
-function refuseScript({ closer, hasBlank, hasCode }: Scope): void {
-  if (hasCode !== true || !hasBlank || (closer !== '"' && closer !== "'")) return
+/**
+ * Several words in quotes are often a script, as in `sh -c 'test -s {{.src}}'`. We cannot quote a path safely for the script's interpreter.
+ */
+function rejectQuotedScript({ closer, hasBlank, hasMetachars }: ShellContext): void {
+  if (hasMetachars !== true || !hasBlank || (closer !== '"' && closer !== "'")) return
   throw new RenderError(
     'MUSTER_RENDER_CHECK',
     `check_cmd has the path in a quoted script, which could run a part of it: pass it as an argument, as in sh -c 'test -s "$1"' sh {{.src}}`,

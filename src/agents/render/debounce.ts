@@ -1,40 +1,40 @@
 /**
- * When to act on changes: soon after a single one, seldom while they rain.
+ * An adaptive debounce: it runs soon after a single change, and less often during a stream of changes.
  *
- * Owns: the timer. A run begins when nothing has changed for `minMs`, and at the latest `maxMs` after the first change. Each run
- * that follows the one before within `maxMs` waits twice as long for quiet, up to `maxMs`: changes that never quite stop end
- * in a run per `maxMs`, those that come alone are not delayed.
+ * A run starts when nothing has changed for `minMs`, and at the latest `maxMs` after the first change. If a change comes within `maxMs` of
+ * the last run, the quiet period doubles, up to `maxMs`. So continuous changes cause one run per `maxMs`, and isolated changes are not
+ * delayed further.
  */
-import type { Wait } from './duration.ts'
+import type { DebounceWait } from './duration.ts'
 
 export class Debounce {
-  readonly #wait: Wait
+  readonly #wait: DebounceWait
   readonly #run: () => void
   #timer: NodeJS.Timeout | undefined
   #firstMs = 0
   #quietMs: number
   #ranAtMs = Number.NEGATIVE_INFINITY
 
-  /** @param run Called when changes have settled. */
-  constructor(wait: Wait, run: () => void) {
+  /** @param run Called when the changes have stopped. */
+  constructor(wait: DebounceWait, run: () => void) {
     this.#wait = wait
     this.#run = run
     this.#quietMs = wait.minMs
   }
 
-  /** Changes have been seen that no run has begun for. */
+  /** Whether there are changes for which no run has started. */
   get waits(): boolean {
     return this.#timer !== undefined
   }
 
-  /** Something has changed. */
+  /** Records a change. */
   change(): void {
     const nowMs = performance.now()
     const { minMs, maxMs } = this.#wait
     if (this.#timer === undefined) {
       this.#firstMs = nowMs
-      const follows = nowMs - this.#ranAtMs < maxMs
-      this.#quietMs = follows ? Math.min(Math.max(this.#quietMs * 2, 1), maxMs) : minMs
+      const isBurst = nowMs - this.#ranAtMs < maxMs
+      this.#quietMs = isBurst ? Math.min(Math.max(this.#quietMs * 2, 1), maxMs) : minMs
     }
     clearTimeout(this.#timer)
     const leftMs = this.#firstMs + maxMs - nowMs

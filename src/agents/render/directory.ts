@@ -1,22 +1,20 @@
 /**
- * The template resources of a directory.
- *
- * Owns: finding them, and that one that is wrong costs nobody but itself. Leaves to others: what one says (resource).
+ * Finds and loads the template resources of a directory. A broken resource does not affect the others. `resource.ts` parses each one.
  */
 
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { messageOf } from '../../platform/coded-error.ts'
 import { readTextFile, TextError } from '../../platform/text-file.ts'
-import { lineOf, RenderError } from './errors.ts'
+import { lineSuffixOf, RenderError } from './errors.ts'
 import { parseResource, type ResourceDefaults, type TemplateResource } from './resource.ts'
 
-/** Resources in a directory. */
+/** The most resources in a directory. */
 const RESOURCES_MAX = 1_000
-/** Keys of all of them, each counted once: each is followed by a connection of its own. */
+/** The most distinct keys of all resources together. Each may be followed on its own connection. */
 export const KEYS_MAX = 10_000
 
-/** A file that makes no resource, and why. */
+/** A resource file that could not be loaded, with the reason. */
 export interface BrokenResource {
   /** Relative to `conf.d`. */
   readonly name: string
@@ -24,17 +22,17 @@ export interface BrokenResource {
 }
 
 export interface ResourceDirectory {
-  /** In the order of their names. */
+  /** Sorted by name. */
   readonly resources: readonly TemplateResource[]
   readonly broken: readonly BrokenResource[]
 }
 
-/** Reads all resources of a directory, also below it. @throws RenderError when there is no such directory, or far too much in it. */
+/** Reads all resources of a directory, recursively. @throws RenderError if the directory cannot be read, or has too many resources. */
 export function readDirectory(defaults: ResourceDefaults): ResourceDirectory {
   const folder = join(defaults.directory, 'conf.d')
   let names: string[]
   try {
-    // Kubernetes keeps what it mounts in folders that begin with two dots, and links to it.
+    // Kubernetes keeps mounted files in folders whose names begin with two dots, and links to them.
     names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(
       (name) => name.endsWith('toml') && !name.startsWith('..'),
     )
@@ -71,12 +69,12 @@ function readResource(path: string, name: string, defaults: ResourceDefaults): T
     return parseResource(name, readTextFile(path), defaults)
   } catch (error) {
     if (error instanceof RenderError) throw error
-    throw new RenderError('MUSTER_RENDER_CONFIG', problemOf(path, error), error)
+    throw new RenderError('MUSTER_RENDER_CONFIG', describeReadError(path, error), error)
   }
 }
 
-/** A sentence on a file that cannot be read, with the line where a parser stopped. */
-export function problemOf(path: string, error: unknown): string {
+/** The error message for a file that cannot be read, with the line at which the parser stopped. */
+export function describeReadError(path: string, error: unknown): string {
   if (error instanceof TextError) return `${path} ${messageOf(error)}`
-  return `${path}${lineOf(error)}: ${messageOf(error).split('\n')[0]}`
+  return `${path}${lineSuffixOf(error)}: ${messageOf(error).split('\n')[0]}`
 }

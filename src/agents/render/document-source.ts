@@ -1,7 +1,7 @@
 /**
- * The store as feeds see it: each path with the shape and the hidden keys of the document that it belongs to.
+ * A `FeedSource` that adds to each path the shape and the hidden keys of the document that it belongs to.
  *
- * Owns: following those on the same stream, so that a transaction still arrives whole, and beginning anew when a shape names a new hidden key.
+ * They are followed on the same stream, so that a transaction still arrives whole. The stream restarts when a shape names a new hidden key.
  */
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../../client/errors.ts'
@@ -20,9 +20,9 @@ import { decodeShape, encodeShape, hiddenPaths, type Shapes, shapeAt, shapeKey }
 import type { AgentLog } from '../log.ts'
 import type { FeedSource, FeedView } from './feed.ts'
 
-type Views = ReadonlyMap<string, FeedView>
+type FeedViews = ReadonlyMap<string, FeedView>
 
-/** Stands in for the shape of a document whose hidden keys are not followed. */
+/** The placeholder for the shape of a document whose hidden keys are not followed. */
 export const LACKS_HIDDEN_KEYS = 'incomplete'
 
 export class DocumentSource implements FeedSource {
@@ -52,22 +52,25 @@ export class DocumentSource implements FeedSource {
     }
   }
 
-  async *followTogether(paths: readonly string[], options: FollowTogetherOptions): AsyncGenerator<Views, void, void> {
+  async *followTogether(
+    paths: readonly string[],
+    options: FollowTogetherOptions,
+  ): AsyncGenerator<FeedViews, void, void> {
     const documents = new FollowedDocuments(paths)
-    for (let isAgain = true; isAgain; ) {
+    for (let mustRestart = true; mustRestart; ) {
       try {
-        isAgain = yield* this.#withDocuments(documents, paths, options)
+        mustRestart = yield* this.#withDocuments(documents, paths, options)
       } catch (error) {
         if (!(error instanceof NoStreams) || (paths.length > 1 && !error.isTooLong)) throw error
         if (error.isTooLong && documents.hasShapes)
           this.#log.warn({}, 'too many keys for one stream: names that begin with _ are left out, and document fails')
-        isAgain = false
-        documents.beginAnew()
+        mustRestart = false
+        documents.markRestart()
         for await (const views of this.#client.followTogether(paths, options)) {
-          // The members have been upgraded.
-          isAgain = !error.isTooLong && this.hasStreams
-          if (isAgain) break
-          yield documents.plain(views)
+          // Streams become available when the members have been upgraded.
+          mustRestart = !error.isTooLong && this.hasStreams
+          if (mustRestart) break
+          yield documents.withoutShapes(views)
         }
       }
     }
@@ -78,20 +81,20 @@ export class DocumentSource implements FeedSource {
     documents: FollowedDocuments,
     paths: readonly string[],
     options: FollowTogetherOptions,
-  ): AsyncGenerator<Views, boolean, void> {
-    const followed = new Set([...paths, ...documents.morePaths()])
+  ): AsyncGenerator<FeedViews, boolean, void> {
+    const followed = new Set([...paths, ...documents.extraPaths()])
     const refused = new Set<string>()
     const onRefused: FollowTogetherOptions['onRefused'] = (path, error) => {
-      // A shape above a path may be beyond the user's rights.
+      // The user may lack permission to read a shape above a path.
       if (!paths.includes(path)) return
       if (options.onRefused === undefined) throw error
       refused.add(path)
       options.onRefused(path, error)
     }
-    documents.beginAnew()
+    documents.markRestart()
     for await (const views of this.#client.followTogether([...followed], { ...options, onRefused })) {
       if (refused.size === paths.length) return false
-      if (documents.take(views) && documents.morePaths().some((path) => !followed.has(path))) {
+      if (documents.update(views) && documents.extraPaths().some((path) => !followed.has(path))) {
         yield documents.partial()
         return true
       }
@@ -106,9 +109,9 @@ class FollowedDocuments {
   readonly #shapeKeys: ReadonlySet<string>
   readonly #views = new Map<string, View>()
   readonly #shapes = new Map<string, DocumentNode>()
-  /** The hidden paths below each followed one. */
+  /** The hidden paths below each followed path. */
   readonly #hidden = new Map<string, readonly string[]>()
-  #isAnew = false
+  #isRestart = false
 
   constructor(paths: readonly string[]) {
     this.#paths = paths
@@ -119,16 +122,16 @@ class FollowedDocuments {
     return this.#shapes.size > 0
   }
 
-  morePaths(): readonly string[] {
+  extraPaths(): readonly string[] {
     return [...this.#shapeKeys, ...[...this.#hidden.values()].flat()]
   }
 
-  beginAnew(): void {
-    this.#isAnew = true
+  markRestart(): void {
+    this.#isRestart = true
   }
 
   /** @returns whether a shape has changed. */
-  take(views: ReadonlyMap<string, View>): boolean {
+  update(views: ReadonlyMap<string, View>): boolean {
     let isReshaped = false
     for (const [path, view] of views) {
       this.#views.set(path, view)
@@ -148,17 +151,17 @@ class FollowedDocuments {
     return true
   }
 
-  partial(): Views {
+  partial(): FeedViews {
     return new Map(
       this.#paths.flatMap((path) => {
         const view = this.#views.get(path)
-        return view === undefined ? [] : [[path, { ...view, isPartial: true, isAnew: true }] as const]
+        return view === undefined ? [] : [[path, { ...view, isPartial: true, isRestart: true }] as const]
       }),
     )
   }
 
-  /** The followed paths that these views concern. */
-  changedBy(views: ReadonlyMap<string, View>): Views {
+  /** Returns the views of the followed paths that these updates affect. */
+  changedBy(views: ReadonlyMap<string, View>): FeedViews {
     const changed = new Map<string, FeedView>()
     const index = views.values().next().value?.index ?? 0
     const isOnlyOwn = [...views.keys()].every((key) => this.#hidden.has(key) && !key.includes('/_'))
@@ -172,24 +175,27 @@ class FollowedDocuments {
       const hidden = withShape(path, this.#shapes, keys, (key) => own.nodes.has(key) || keys.has(key))
       changed.set(path, { ...own, index, hidden, fresh: own.fresh && views.has(path) })
     }
-    return this.#marked(changed)
+    return this.#flagRestart(changed)
   }
 
-  /** For views that come without their shapes. One that cannot be decoded makes `document` fail, where it would turn lists into maps. */
-  plain(views: Views): Views {
-    const standIn = (path: string): string => (this.#hidden.get(path)?.length ? LACKS_HIDDEN_KEYS : '')
-    const unknown = (path: string) => shapeAt(this.#shapes, path) && new Map([[shapeKey(path), standIn(path)]])
-    return this.#marked(new Map([...views].map(([path, view]) => [path, { ...view, hidden: unknown(path) }])))
+  /**
+   * Handles views that come without their shapes. A placeholder shape that cannot be decoded makes the template function `document` fail,
+   * which would otherwise turn lists into maps.
+   */
+  withoutShapes(views: FeedViews): FeedViews {
+    const placeholder = (path: string): string => (this.#hidden.get(path)?.length ? LACKS_HIDDEN_KEYS : '')
+    const unknown = (path: string) => shapeAt(this.#shapes, path) && new Map([[shapeKey(path), placeholder(path)]])
+    return this.#flagRestart(new Map([...views].map(([path, view]) => [path, { ...view, hidden: unknown(path) }])))
   }
 
-  #marked(views: Views): Views {
-    const isAnew = this.#isAnew
-    this.#isAnew = false
-    return isAnew ? new Map([...views].map(([path, view]) => [path, { ...view, isAnew }])) : views
+  #flagRestart(views: FeedViews): FeedViews {
+    const isRestart = this.#isRestart
+    this.#isRestart = false
+    return isRestart ? new Map([...views].map(([path, view]) => [path, { ...view, isAnew: isRestart }])) : views
   }
 }
 
-/** The values, and the part of the shape that is about this path and about keys that exist. */
+/** Returns the values, plus the part of the shape that describes this path and its existing keys. */
 function withShape(
   path: string,
   shapes: Shapes,

@@ -1,31 +1,31 @@
 /**
- * Durations as texts, as Go and consul-template write them: `500ms`, `2s`, `1m30s`; `min:max` of a pause.
+ * Parses durations as Go and consul-template write them (`500ms`, `2s`, `1m30s`), and the `min:max` of a debounce.
  *
- * Owns: how long they may be: timers of Node.js that are longer run out at once.
+ * Durations are limited, because Node.js fires a longer timer immediately.
  */
 import { parseDurationMs } from '../../platform/duration.ts'
 
-/** The longest: whole hours below 2^31 ms. As text, for messages. */
+/** The longest duration, in whole hours below 2^31 ms. This is its text for messages. */
 export const DURATION_MAX = '596h'
 export const DURATION_MS_MAX = 596 * 3_600_000
 
-/** How much longer than the shortest pause the longest is, where only one is given: consul-template's. */
+/** The ratio of the maximum to the minimum if only the minimum is given, as in consul-template. */
 const WAIT_RATIO = 4
 
-/** How long to wait for quiet after a change, and for how long at most. Milliseconds. */
-export interface Wait {
+/** `minMs` is the quiet period to wait for after a change, and `maxMs` is the longest total delay. */
+export interface DebounceWait {
   readonly minMs: number
   readonly maxMs: number
 }
 
-/** Milliseconds; a number alone is seconds; undefined: no duration, or one of more than `DURATION_MAX`. */
+/** Returns milliseconds. A bare number is seconds. Returns undefined if the text is invalid or exceeds `DURATION_MAX`. */
 export function parseDuration(text: string): number | undefined {
   const ms = parseDurationMs(text, 's')
   return ms !== undefined && ms <= DURATION_MS_MAX ? ms : undefined
 }
 
-/** `min:max`, or `min` alone; undefined: neither, or more than `DURATION_MAX`. */
-export function parseWait(text: string): Wait | undefined {
+/** Parses `min:max` or `min`. Returns undefined if the text is invalid or exceeds `DURATION_MAX`. */
+export function parseWait(text: string): DebounceWait | undefined {
   const [minText = '', maxText] = text.split(':')
   const minMs = parseDuration(minText)
   const maxMs = maxText === undefined ? Math.min((minMs ?? 0) * WAIT_RATIO, DURATION_MS_MAX) : parseDuration(maxText)

@@ -1,8 +1,7 @@
 /**
- * Subtrees of the store as they are now, shared by all who look at them.
+ * Holds the current contents of a subtree of the store, shared by all templates that use it.
  *
- * Owns: following or reading one path, what it held last. Leaves to others: resuming and reading again (the client), what to
- * do about changes.
+ * The client handles resuming and resyncing. Listeners decide what to do about changes.
  */
 import { ApiError } from '../../client/errors.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
@@ -10,22 +9,22 @@ import type { FollowTogetherOptions, View } from '../../client/watch/follow.ts'
 import { hasTtl } from '../../client/watch/view.ts'
 import { parentOf } from '../../document/node.ts'
 
-/** After so many views since the last rendering the next one reads everything instead. */
-const VIEWS_BEHIND = 20
+/** After this many updates since the last rendering, the next rendering reads the whole path instead. */
+const CATCH_UP_THRESHOLD = 20
 
-/** What `DocumentSource` adds to a path. */
+/** The fields that `DocumentSource` adds to the view of a path. */
 export interface DocumentPart {
-  /** The hidden keys of its document, and its shape. */
+  /** The hidden keys and the shape of the path's document. */
   readonly hidden?: ReadonlyMap<string, string> | undefined
   /** Hidden keys of the last transaction are still being read. Another view follows. */
   readonly isPartial?: true
-  /** If it is `fresh`, that is not because events were lost. */
-  readonly isAnew?: true
+  /** The stream was restarted on purpose, so `fresh` does not mean that events were lost. */
+  readonly isRestart?: true
 }
 
 export type FeedView = View & DocumentPart
 
-/** What a feed needs of the client. */
+/** The part of the client that a feed needs. */
 export interface FeedSource {
   readonly hasStreams: boolean
   followTogether(paths: readonly string[], options: FollowTogetherOptions): AsyncIterable<ReadonlyMap<string, FeedView>>
@@ -38,9 +37,9 @@ export interface FeedSource {
 /** Keys with their values at one index. */
 export interface Snapshot {
   readonly index: number
-  /** Nothing is there, not even a directory. */
+  /** The path does not exist, not even as a directory. */
   readonly missing: boolean
-  /** It is followed and empty, and no event says how it came to be so. */
+  /** The followed path was empty when it was read in full, so no event shows that its keys were deleted. */
   readonly isReread?: true
   readonly values: ReadonlyMap<string, string>
   /** Keys and directories that have a TTL, or lie in a directory with one. */
@@ -48,7 +47,7 @@ export interface Snapshot {
 }
 
 /** Reads a path once. @throws ClientError */
-export async function readOnce(source: FeedSource, path: string, signal: AbortSignal): Promise<Snapshot> {
+export async function readSnapshot(source: FeedSource, path: string, signal: AbortSignal): Promise<Snapshot> {
   try {
     const { node, index, hidden } = await source.get(path, { recursive: true, quorum: true, signal })
     const values = new Map(hidden)
@@ -61,7 +60,7 @@ export async function readOnce(source: FeedSource, path: string, signal: AbortSi
   }
 }
 
-/** A copy, since a view moves on. */
+/** Copies a view, because views are updated in place. */
 export function snapshotOf(top: string, { index, nodes, hidden }: FeedView): Snapshot {
   const values = new Map(hidden)
   const expiring = new Set<string>()
@@ -85,13 +84,13 @@ function collect(node: NodeJson, values: Map<string, string>, expiring: Set<stri
 }
 
 /** One path that is followed. */
-export class Feed {
+export class PathFeed {
   readonly path: string
   readonly #source: FeedSource
   readonly #listeners = new Set<() => void>()
   #view: FeedView | undefined
-  /** What was read past the events that are still to come. */
-  #ahead: Snapshot | undefined
+  /** A direct read that is newer than the events received so far. */
+  #readAhead: Snapshot | undefined
   #viewsSinceRead = 0
   #problem: unknown
 
@@ -100,57 +99,57 @@ export class Feed {
     this.#source = source
   }
 
-  /** Index of what is known; undefined before the first answer. */
+  /** The store index of the current contents, or undefined before the first response. */
   get index(): number | undefined {
-    return this.#ahead?.index ?? this.#view?.index
+    return this.#readAhead?.index ?? this.#view?.index
   }
 
   /**
-   * Reads the path as a whole when events have come thick by polls: each takes an answer of its own, so that many are behind, and
-   * whoever renders now wants what is, not what was. Never rejects: without an answer it is what it was.
+   * Reads the whole path if many events have arrived by long polling. Each event takes one poll, so the view may lag far behind, and a
+   * rendering needs the current state. Never rejects: if the read fails, the feed is unchanged.
    */
   async catchUp(signal: AbortSignal): Promise<void> {
-    const isBehind = this.#viewsSinceRead >= VIEWS_BEHIND && !this.#source.hasStreams
+    const isBehind = this.#viewsSinceRead >= CATCH_UP_THRESHOLD && !this.#source.hasStreams
     this.#viewsSinceRead = 0
     if (!isBehind) return
     try {
-      const read = await readOnce(this.#source, this.path, signal)
-      if (read.index > (this.#view?.index ?? 0)) this.#ahead = read
+      const read = await readSnapshot(this.#source, this.path, signal)
+      if (read.index > (this.#view?.index ?? 0)) this.#readAhead = read
     } catch {
-      // The events go on coming, and the client tells of a store that does not answer.
+      // Events keep arriving, and the client reports an unreachable store.
     }
   }
 
-  /** What is there now; undefined before the first answer. @throws what ended the following, when something did. */
+  /** The current contents, or undefined before the first response. @throws the error that stopped the feed, if any. */
   snapshot(): Snapshot | undefined {
     if (this.#problem !== undefined) throw this.#problem
-    if (this.#ahead !== undefined) return this.#ahead
+    if (this.#readAhead !== undefined) return this.#readAhead
     if (this.#view === undefined || this.#view.isPartial) return undefined
     const snapshot = snapshotOf(this.path, this.#view)
     return this.#view.fresh && snapshot.values.size === 0 ? { ...snapshot, isReread: true } : snapshot
   }
 
-  /** Calls back at each change, also the first. Returns what ends that. */
+  /** Calls the listener on each update, including the first. Returns a function that unsubscribes. */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  take(view: FeedView): void {
+  update(view: FeedView): void {
     this.#view = view
     this.#viewsSinceRead += 1
     this.#problem = undefined
-    if (this.#ahead !== undefined && view.index <= this.#ahead.index && !view.fresh) return
-    this.#ahead = undefined
-    this.#tell()
+    if (this.#readAhead !== undefined && view.index <= this.#readAhead.index && !view.fresh) return
+    this.#readAhead = undefined
+    this.#notify()
   }
 
   fail(problem: unknown): void {
     this.#problem = problem
-    this.#tell()
+    this.#notify()
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const listener of this.#listeners) listener()
   }
 }

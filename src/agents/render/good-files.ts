@@ -1,32 +1,33 @@
 /**
- * The files to go back to when a restart fails, for `--restart`. A copy in a group tries its last good version first.
+ * Keeps the last good files for `--restart`, and restores them if the program fails after a restart. A participant of a rollout group tries
+ * its last good version first.
  *
- * Nothing waits for a trial, so the next change is as quick as ever. Files that have killed the program are not tried again until one differs.
+ * The next change does not wait for the settle time. Files that have crashed the program are not tried again until one of them changes.
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import { RenderError } from './errors.ts'
 
-/** By the path of the file. */
-type Texts = ReadonlyMap<string, string>
+/** The contents of files, by path. */
+type FileTexts = ReadonlyMap<string, string>
 
 export class GoodFiles {
-  /** Whether somebody else brings the program back if it fails now. */
-  hasOtherWayBack: () => boolean = () => false
+  /** Whether a rollout will roll the program back if it fails now. */
+  hasOtherRollback: () => boolean = () => false
   readonly settleMs: number
   readonly #supervisor: Supervisor
   readonly #restore: () => Promise<void>
-  /** What is in place, or is being put there. */
-  #placed: Texts = new Map()
-  #good: Texts = new Map()
-  #fatal: { readonly texts: Texts; readonly error: RenderError } | undefined
-  /** The files of the last start, and whether it has lasted for the settle time or does not have to. */
-  #run: { readonly texts: Texts; isSettled: boolean } | undefined
+  /** The files that are in place, or are being put in place. */
+  #placed: FileTexts = new Map()
+  #good: FileTexts = new Map()
+  #fatal: { readonly texts: FileTexts; readonly error: RenderError } | undefined
+  /** The files of the last start. `isSettled`: the program has run for the settle time, or does not need to. */
+  #run: { readonly texts: FileTexts; isSettled: boolean } | undefined
   #timer: NodeJS.Timeout | undefined
   #isTrusted = true
   #isRestoring = false
 
-  /** @param restore Puts `good` in place. Never rejects. */
+  /** @param restore Puts the files of `good` in place. Never rejects. */
   constructor(supervisor: Supervisor, settleMs: number, restore: () => Promise<void>) {
     this.#supervisor = supervisor
     this.settleMs = settleMs
@@ -38,23 +39,27 @@ export class GoodFiles {
     return this.#isRestoring
   }
 
-  get good(): Texts {
+  get good(): FileTexts {
     return this.#good
   }
 
-  /** Why the files are not what the keys say. */
+  /** Why the files do not match the keys. */
   get error(): RenderError | undefined {
     return this.#fatal?.error
   }
 
-  /** Whether these are the texts that killed the program, and not simply those that it runs with. After any others, they may be tried again. */
-  isFatal(texts: Texts): boolean {
-    const isAll = (known: Texts | undefined): boolean => [...texts].every(([dest, text]) => known?.get(dest) === text)
+  /**
+   * Whether these texts crashed the program, and differ from those that it runs with. Once other texts have been rendered, they may be
+   * tried again.
+   */
+  isFatal(texts: FileTexts): boolean {
+    const isAll = (known: FileTexts | undefined): boolean =>
+      [...texts].every(([dest, text]) => known?.get(dest) === text)
     if (!isAll(this.#fatal?.texts) && !this.#supervisor.isDown) this.#fatal = undefined
     return isAll(this.#fatal?.texts) && !isAll(this.#placed)
   }
 
-  async placing(texts: Texts, place: () => Promise<void>): Promise<void> {
+  async trackPlacement(texts: FileTexts, place: () => Promise<void>): Promise<void> {
     const before = this.#placed
     this.#placed = new Map([...before, ...texts])
     try {
@@ -65,17 +70,17 @@ export class GoodFiles {
     }
   }
 
-  /** With files that need no trial: the first ones, or the last good ones. */
+  /** Starts the program with files that need no trial: the initial files, or the last good ones. */
   start(): Promise<void> {
     this.#run = { texts: this.#placed, isSettled: true }
-    this.#keep()
+    this.#keepIfSettled()
     return this.#supervisor.start()
   }
 
-  /** With the files that were just placed. @throws as `Supervisor.start`. */
+  /** Restarts the program with the files that were just put in place. @throws as `Supervisor.start`. */
   async restart(): Promise<void> {
     const run = { texts: this.#placed, isSettled: false }
-    this.#keepIfNoOthers()
+    this.#keepAsFallback()
     this.#run = undefined
     await this.#supervisor.start()
     this.#run = run
@@ -83,22 +88,22 @@ export class GoodFiles {
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => {
       run.isSettled = true
-      this.#keep()
+      this.#keepIfSettled()
     }, this.settleMs).unref()
   }
 
   /** Files of a version that is on trial do not replace the last good ones. */
   trust(isGood: boolean): void {
     this.#isTrusted = isGood
-    this.#keep()
+    this.#keepIfSettled()
   }
 
-  #keep(): void {
+  #keepIfSettled(): void {
     if (this.#isTrusted && this.#run?.isSettled === true) this.#good = this.#run.texts
   }
 
-  /** A copy that began with a trial has no trusted files. Those that have worked for the settle time are better than none. */
-  #keepIfNoOthers(): void {
+  /** A participant that started with a trial has no trusted files. Files that have worked for the settle time are better than none. */
+  #keepAsFallback(): void {
     if (this.#good.size > 0 || this.#run === undefined) return
     const { upMs, check } = this.#supervisor.vitals
     if (upMs >= this.settleMs && (check === 'passing' || check === 'none')) this.#good = this.#run.texts
@@ -107,9 +112,9 @@ export class GoodFiles {
   #rescue(status: number): boolean {
     const run = this.#run
     this.#run = undefined
-    // A group keeps the agent alive when the last good files fail too. They are no way back from then on.
+    // A rollout group keeps the agent alive even if the last good files fail. They can then no longer be used for a rollback.
     if (isDeepStrictEqual(run?.texts, this.#good)) this.#good = new Map()
-    if (run?.isSettled !== false || this.#good.size === 0 || this.hasOtherWayBack()) return false
+    if (run?.isSettled !== false || this.#good.size === 0 || this.hasOtherRollback()) return false
     const error = new RenderError('MUSTER_RENDER_RELOAD', `the command exited with status ${status} after its restart`)
     this.#fatal = { texts: run.texts, error }
     this.#isRestoring = true

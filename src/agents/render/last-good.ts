@@ -1,8 +1,8 @@
 /**
- * The keys with which a file or an environment last worked, and when they stand in for those of the store.
+ * Keeps the keys with which a file or an environment last worked, as a fallback for the store's keys.
  *
- * They do at a start while the store is away, if there is a cache. And they do for a path that the store has lost: it is missing, and nobody
- * was seen to delete it.
+ * They are used in two cases: at a start while the store is unreachable, if there is a cache; and for a path that the store has lost, which
+ * is missing although no delete was seen.
  */
 
 import { isForbidden } from '../../client/errors.ts'
@@ -11,20 +11,20 @@ import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'
 import { CACHE_FALLBACK_MS } from '../state-cache.ts'
 import type { Snapshot } from './feed.ts'
-import { type Keys, snapshotsOf } from './keys.ts'
+import { type KeySource, snapshotsOf } from './key-source.ts'
 
-export class LastGood {
+export class LastGoodKeys {
   readonly #log: AgentLog
   readonly #cache: StateCache | undefined
-  #isPatient = true
+  #inGracePeriod = true
   #isTrusted = true
-  /** Counts up when what waits for the cache has turned out bad. */
-  #doubts = 0
-  /** By reader and paths, as are the next two. */
+  /** Incremented to cancel delayed cache writes, when their keys have turned out to be bad. */
+  #generation = 0
+  /** Keyed by `nameOf(consumer, paths)`, like the next two sets. */
   readonly #kept = new Map<string, readonly Snapshot[]>()
-  /** Those that have had an answer of the store. */
-  readonly #answered = new Set<string>()
-  readonly #standingIn = new Set<string>()
+  /** The consumers that have received their keys from the store at least once. */
+  readonly #readFromStore = new Set<string>()
+  readonly #usingFallback = new Set<string>()
   readonly #lostPaths = new Set<string>()
 
   constructor(log: AgentLog, cache?: StateCache) {
@@ -32,75 +32,78 @@ export class LastGood {
     this.#cache = cache
   }
 
-  /** Whether any reader has other keys than the store. */
+  /** Whether any consumer is using fallback keys. */
   get isInUse(): boolean {
-    return this.#standingIn.size > 0
+    return this.#usingFallback.size > 0
   }
 
-  /** Calls `look` when a start has waited long enough for the store. Returns what cancels that. */
-  afterPatience(reader: string, paths: readonly string[], look: () => void): () => void {
+  /** Calls `callback` when a starting agent has waited long enough for the store. Returns a function that cancels the call. */
+  afterGracePeriod(consumer: string, paths: readonly string[], callback: () => void): () => void {
     if (this.#cache === undefined) return () => {}
     const timer = setTimeout(() => {
-      this.#isPatient = false
-      if (!this.#answered.has(nameOf(reader, paths))) look()
+      this.#inGracePeriod = false
+      if (!this.#readFromStore.has(nameOf(consumer, paths))) callback()
     }, CACHE_FALLBACK_MS)
     return () => clearTimeout(timer)
   }
 
-  /** As `snapshotsOf`. */
-  read(reader: string, keys: Keys, paths: readonly string[]): readonly Snapshot[] | undefined {
-    const name = nameOf(reader, paths)
+  /** Like `snapshotsOf`, but falls back to the last good keys. */
+  read(consumer: string, keys: KeySource, paths: readonly string[]): readonly Snapshot[] | undefined {
+    const name = nameOf(consumer, paths)
     const good = this.#kept.get(name) ?? this.#cache?.get<readonly Snapshot[]>(name)
-    const cached = this.#answered.has(name) ? undefined : good
+    const cached = this.#readFromStore.has(name) ? undefined : good
     let now: readonly Snapshot[] | undefined
     try {
       now = snapshotsOf(keys, paths)
-      if (now === undefined && (cached === undefined || this.#isPatient)) return undefined
+      if (now === undefined && (cached === undefined || this.#inGracePeriod)) return undefined
     } catch (error) {
-      // Or the next start in an outage would get what the store has refused.
+      // Otherwise the next start during an outage would get keys to which the store has denied access.
       if (isForbidden(error)) this.#cache?.set(name, undefined)
       if (cached === undefined || isForbidden(error)) throw error
-      if (!this.#standingIn.has(name)) this.#log.warn({ reason: messageOf(error) }, 'cannot read the keys')
+      if (!this.#usingFallback.has(name)) this.#log.warn({ reason: messageOf(error) }, 'cannot read the keys')
     }
-    this.#standingIn.add(name)
+    this.#usingFallback.add(name)
     if (now === undefined) {
       this.#cache?.logUse()
       return cached
     }
-    this.#answered.add(name)
+    this.#readFromStore.add(name)
     const chosen = now.map((snapshot, at) => this.#choose(paths[at] as string, snapshot, good?.[at]))
-    if (chosen.every((snapshot, at) => snapshot === now[at])) this.#standingIn.delete(name)
+    if (chosen.every((snapshot, at) => snapshot === now[at])) this.#usingFallback.delete(name)
     return chosen
   }
 
-  /** These have worked. @param trialMs They replace others in the cache only after so long: they may yet end the program, and us with it. */
-  keep(reader: string, paths: readonly string[], snapshots: readonly Snapshot[], trialMs = 0): void {
-    const name = nameOf(reader, paths)
+  /**
+   * Records keys that have worked. @param trialMs They replace the cached keys only after this time, because they may still crash the
+   * program, and the agent with it.
+   */
+  keep(consumer: string, paths: readonly string[], snapshots: readonly Snapshot[], trialMs = 0): void {
+    const name = nameOf(consumer, paths)
     const cache = this.#cache
     this.#kept.set(name, snapshots)
-    if (cache === undefined || !this.#answered.has(name) || !this.#isTrusted) return
-    const doubts = this.#doubts
+    if (cache === undefined || !this.#readFromStore.has(name) || !this.#isTrusted) return
+    const generation = this.#generation
     if (trialMs === 0 || cache.get(name) === undefined) cache.set(name, snapshots)
-    else setTimeout(() => doubts === this.#doubts && cache.set(name, snapshots), trialMs).unref()
+    else setTimeout(() => generation === this.#generation && cache.set(name, snapshots), trialMs).unref()
   }
 
-  /** While the keys in use are on trial, the cache keeps the ones before. */
+  /** While the keys in use are on trial, the cache keeps the previous ones. */
   trust(isGood: boolean): void {
     if (isGood === this.#isTrusted) return
     this.#isTrusted = isGood
-    this.doubt()
+    this.discardPending()
     for (const [name, snapshots] of isGood ? this.#kept : [])
-      if (this.#answered.has(name)) this.#cache?.set(name, snapshots)
+      if (this.#readFromStore.has(name)) this.#cache?.set(name, snapshots)
   }
 
-  /** What has not passed its `trialMs` yet never reaches the cache. */
-  doubt(): void {
-    this.#doubts += 1
+  /** Cancels the cache writes of keys whose `trialMs` has not passed yet. */
+  discardPending(): void {
+    this.#generation += 1
   }
 
-  /** The readers are others from now on. Each that stays will read again. */
-  rearrange(): void {
-    this.#standingIn.clear()
+  /** Call this when the set of consumers changes. Each remaining consumer will read again. */
+  resetConsumers(): void {
+    this.#usingFallback.clear()
   }
 
   #choose(path: string, now: Snapshot, good: Snapshot | undefined): Snapshot {
@@ -118,6 +121,6 @@ export class LastGood {
   }
 }
 
-function nameOf(reader: string, paths: readonly string[]): string {
-  return JSON.stringify([reader, paths])
+function nameOf(consumer: string, paths: readonly string[]): string {
+  return JSON.stringify([consumer, paths])
 }

@@ -1,16 +1,14 @@
 /**
- * Names of users and groups as numbers.
- *
- * Owns: reading `/etc/passwd` and `/etc/group`; directories of users on the network are not asked.
+ * Looks up user and group ids in `/etc/passwd` and `/etc/group`. Network directory services are not queried.
  */
 import { readFileSync } from 'node:fs'
 
-/** Undefined: there is no such user. */
+/** Returns undefined if there is no such user. */
 export function userId(name: string): number | undefined {
   return idIn('/etc/passwd', name)
 }
 
-/** Undefined: there is no such group. */
+/** Returns undefined if there is no such group. */
 export function groupId(name: string): number | undefined {
   return idIn('/etc/group', name)
 }

@@ -1,31 +1,31 @@
 /**
- * Which files belong together: those that the same program reads.
+ * Groups the files that the same program reads.
  *
- * Owns: the rule. Two resources have the same reader if they have the same `reload_cmd`, signal the same process, or have the same check of
- * the files in place.
+ * Two resources have the same reader if they have the same `reload_cmd`, signal the same process, or have the same check of the files at
+ * their destinations.
  */
-import { looksBeside } from './check-command.ts'
-import { meansChild } from './reload.ts'
+import { checksStagedFile } from './check-command.ts'
+import { targetsChild } from './reload.ts'
 import type { TemplateResource } from './resource.ts'
 import type { JobSettings } from './template-job.ts'
 
-/** Empty: nobody is told of the file. */
+/** Returns identifiers of the programs that read the file. Empty if no program is notified of it. */
 export function readersOf({ reload, checkCommand }: TemplateResource, settings: JobSettings): readonly string[] {
   if (settings.syncOnly || settings.noop) return []
-  const isShared = checkCommand !== undefined && !looksBeside(checkCommand) && !checkCommand.includes('{{')
+  const isShared = checkCommand !== undefined && !checksStagedFile(checkCommand) && !checkCommand.includes('{{')
   const readers = {
     command: reload.command,
     pidFile: reload.pidFile,
     container: reload.container,
     check: isShared ? checkCommand : undefined,
-    child: settings.reloadPorts.tellChild !== undefined && meansChild(reload) ? '' : undefined,
+    child: settings.reloadPorts.notifyChild !== undefined && targetsChild(reload) ? '' : undefined,
   }
   return Object.entries(readers).flatMap(([kind, name]) => (name === undefined ? [] : [`${kind} ${name}`]))
 }
 
-/** Each group keeps the order of the resources, and so do the groups. */
+/** Keeps the order of the items, both within each group and among the groups. */
 export function groupByReaders<Item>(items: readonly Item[], readers: (item: Item) => readonly string[]): Item[][] {
-  /** Positions lead to earlier ones of the same group, and the first to itself. */
+  /** A union-find forest: each position points to an earlier one in the same group, and the first points to itself. */
   const earlier = items.map((_, at) => at)
   const firstOf = (at: number): number => (earlier[at] === at ? at : firstOf(earlier[at] as number))
   const firstWith = new Map<string, number>()

@@ -1,19 +1,20 @@
 /**
- * One template and one view of the keys become one text.
+ * Renders one template with one view of the keys.
  *
- * Owns: the table of functions, running a template again when names had to be asked for. Leaves to others: files, the store.
+ * It builds the table of template functions, and runs the template again after DNS lookups. It accesses neither the destination file nor
+ * the store.
  */
 
 import { isShapeKey } from '../../document/shape.ts'
 import { RenderError } from './errors.ts'
 import { type DocumentScope, documentFunction } from './functions/document.ts'
 import { ENCODE_FUNCTIONS } from './functions/encode.ts'
+import { DnsLookups, type HostEnvironment, hostFunctions } from './functions/host.ts'
 import { KeyView } from './functions/key-view.ts'
 import { keyFunctions } from './functions/keys.ts'
 import { LIST_FUNCTIONS } from './functions/lists.ts'
-import { Names, type Surroundings, surroundingFunctions } from './functions/surroundings.ts'
 import { TEXT_FUNCTIONS } from './functions/text.ts'
-import { Budget } from './template/budget.ts'
+import { RenderBudget } from './template/budget.ts'
 import { BUILTINS } from './template/builtins.ts'
 import { TemplateFailedError } from './template/errors.ts'
 import { renderTemplate } from './template/evaluate.ts'
@@ -21,70 +22,70 @@ import type { FunctionTable } from './template/functions.ts'
 import type { ParsedTemplate } from './template/nodes.ts'
 import { parseTemplate } from './template/parser.ts'
 
-/** A template that asks for a name that it learned by asking for a name, and so on. */
+/** Limits chains of DNS lookups in which each name depends on the result of the previous lookup. */
 const ROUNDS_MAX = 10
 const PURE_FUNCTIONS = new Map([...BUILTINS, ...TEXT_FUNCTIONS, ...LIST_FUNCTIONS, ...ENCODE_FUNCTIONS])
 
-export interface RenderSettings extends Surroundings {
-  /** A key that is not there has an empty value, instead of being an error. */
+export interface RenderTextOptions extends HostEnvironment {
+  /** A missing key has an empty value, instead of being an error. */
   readonly missingIsEmpty: boolean
   readonly scope?: DocumentScope
 }
 
-/** Parses a template that may call confd's functions. @param file Its name in messages. @throws TemplateSyntaxError */
+/** Parses a template that may call confd's functions. @param file The template's name in error messages. @throws TemplateSyntaxError */
 export function parseConfdTemplate(file: string, source: string): ParsedTemplate {
   return parseTemplate(file, source, (name) => ALL_FUNCTIONS.get(name) !== undefined)
 }
 
-/** Renders it. @throws TemplateFailedError; RenderError when names cannot be looked up. */
+/** Renders a template. @throws TemplateFailedError; RenderError if a DNS lookup fails. */
 export async function renderText(
   template: ParsedTemplate,
   values: ReadonlyMap<string, string>,
-  settings: RenderSettings,
-  budget = new Budget(),
+  settings: RenderTextOptions,
+  budget = new RenderBudget(),
 ): Promise<string> {
-  const names = new Names(settings.resolver)
+  const lookups = new DnsLookups(settings.resolver)
   const view = new KeyView(
     [...values.keys()].some(isShapeKey) ? new Map([...values].filter(([key]) => !isShapeKey(key))) : values,
   )
   for (let round = 1; ; round += 1) {
     try {
-      const text = renderTemplate(template, functionsOn(values, view, settings, names), null, budget)
-      if (!names.missing) return text
+      const text = renderTemplate(template, createFunctionTable(values, view, settings, lookups), null, budget)
+      if (!lookups.hasPending) return text
     } catch (error) {
-      // An empty list in place of an answer that is still to come may be what failed.
-      if (!(error instanceof TemplateFailedError) || !names.missing) throw error
+      // The failure may be caused by the empty list that a pending lookup returned.
+      if (!(error instanceof TemplateFailedError) || !lookups.hasPending) throw error
     }
     if (round >= ROUNDS_MAX)
       throw new RenderError(
         'MUSTER_RENDER_LOOKUP',
         `the template's look-ups depend on each other more than ${ROUNDS_MAX} deep`,
       )
-    await names.ask()
+    await lookups.resolvePending()
     budget.freeAll()
   }
 }
 
-function functionsOn(
+function createFunctionTable(
   values: ReadonlyMap<string, string>,
   view: KeyView,
-  settings: RenderSettings,
-  names: Names,
+  settings: RenderTextOptions,
+  lookups: DnsLookups,
 ): FunctionTable {
-  const around = surroundingFunctions(settings, names)
-  const onKeys = keyFunctions(view, settings.missingIsEmpty)
+  const hostFns = hostFunctions(settings, lookups)
+  const keyFns = keyFunctions(view, settings.missingIsEmpty)
   const document = documentFunction(values, settings.scope, settings.missingIsEmpty)
   return {
     get: (name) =>
-      PURE_FUNCTIONS.get(name) ?? (name === 'document' ? document : (onKeys.get(name) ?? around.get(name))),
+      PURE_FUNCTIONS.get(name) ?? (name === 'document' ? document : (keyFns.get(name) ?? hostFns.get(name))),
   }
 }
 
-const NOBODY = { addresses: () => Promise.resolve([]), services: () => Promise.resolve([]) }
-/** Says which functions there are; what they do depends on the view. */
-const ALL_FUNCTIONS = functionsOn(
+const EMPTY_RESOLVER = { addresses: () => Promise.resolve([]), services: () => Promise.resolve([]) }
+/** Used only to test whether a function exists. */
+const ALL_FUNCTIONS = createFunctionTable(
   new Map(),
   new KeyView(new Map()),
-  { env: {}, nowMs: () => 0, resolver: NOBODY, missingIsEmpty: false, utc: true },
-  new Names(NOBODY),
+  { env: {}, nowMs: () => 0, resolver: EMPTY_RESOLVER, missingIsEmpty: false, utc: true },
+  new DnsLookups(EMPTY_RESOLVER),
 )

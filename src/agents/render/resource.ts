@@ -1,24 +1,23 @@
 /**
- * One template resource: a TOML file of `conf.d`, with confd's fields and ours.
+ * Parses one template resource: a TOML file in `conf.d`, with confd's fields and muster's.
  *
- * Owns: their defaults, what is passed over with a warning and what is refused. Leaves to others: types of fields (fields), the
- * directory, what they ask for.
+ * It applies defaults, and decides which problems are warnings and which are errors. `fields.ts` checks the types.
  */
 import { join } from 'node:path'
 import { dependsOnGroup } from '../../platform/replace-file.ts'
 import { parseToml } from '../../platform/toml-text.ts'
-import type { Wait } from './duration.ts'
-import { Fields, fieldOf, wrong } from './fields.ts'
+import type { DebounceWait } from './duration.ts'
+import { configError, fieldOf, TomlFields } from './fields.ts'
 import { cleanPath } from './functions/glob.ts'
 import { groupId, userId } from './owners.ts'
 
 const COMMAND_MS_DEFAULT = 60_000
-export const WAIT_DEFAULT: Wait = { minMs: 20, maxMs: 1_000 }
+export const WAIT_DEFAULT: DebounceWait = { minMs: 20, maxMs: 1_000 }
 
-/** Whom to tell of a new file. Several may be given; they are told in this order. */
+/** The ways to notify a program of a new file. If several are set, they are used in this order. */
 export interface ReloadRule {
   readonly command: string | undefined
-  /** The signal for the process that the file names, the container, or the child. */
+  /** The signal for the process in `pidFile`, the container, or the child. */
   readonly signal: NodeJS.Signals | undefined
   readonly pidFile: string | undefined
   readonly container: string | undefined
@@ -31,52 +30,52 @@ export interface TemplateResource {
   /** Path of the template. */
   readonly src: string
   readonly dest: string
-  /** Keys to follow, with the prefix; none: it is made when it is read. */
+  /** The keys to follow, including the prefix. If there are none, the file is rendered only when the resource is loaded. */
   readonly keys: readonly string[]
-  /** Taken off the keys that the template sees. `/` for none. */
+  /** Removed from the keys that the template sees. `/` if there is no prefix. */
   readonly prefix: string
-  /** Undefined: as the file has it, else 0644 less the umask, or 0600 with a login. */
+  /** If undefined, an existing file keeps its mode. A new file gets 0644 minus the umask, or 0600 if the agent has a login. */
   readonly mode: number | undefined
-  /** Undefined: as the file has it, else those of this process. */
+  /** If undefined, an existing file keeps its owner. A new file gets this process's user and group. */
   readonly uid: number | undefined
   readonly gid: number | undefined
   readonly checkCommand: string | undefined
   readonly reload: ReloadRule
-  readonly wait: Wait
-  /** Keep the file before as `dest.bak`. */
+  readonly wait: DebounceWait
+  /** Keep the previous file as `dest.bak`. */
   readonly backup: boolean
   /** Make the folder of `dest` if it is missing. */
   readonly makesFolder: boolean
-  /** A key that is not there keeps the file as it is; otherwise it counts as empty. */
+  /** If true, a missing key is an error and the file stays unchanged. Otherwise the key counts as empty. */
   readonly errorOnMissingKey: boolean
-  /** How long a command may take. Milliseconds. */
+  /** The timeout of each command. */
   readonly commandMs: number
-  /** What it says that has no effect, a sentence each. */
+  /** One message for each setting that has no effect. */
   readonly warnings: readonly string[]
 }
 
 export interface ResourceDefaults {
   /** `--confdir`. */
   readonly directory: string
-  /** `--prefix`: instead of those of the resources. Empty: none. */
+  /** `--prefix`, which overrides the resources' own prefixes unless it is empty. */
   readonly prefix: string
   /** `--wait`. */
-  readonly wait: Wait | undefined
-  /** There is a COMMAND, whom a `reload_signal` is for that names nobody. */
+  readonly wait: DebounceWait | undefined
+  /** There is a COMMAND, which receives a `reload_signal` that has no other recipient. */
   readonly hasCommand: boolean
 }
 
-/** Takes the text of one resource. @throws RenderError; an error of the TOML parser. */
+/** Parses the text of one resource. @throws RenderError; an error of the TOML parser. */
 export function parseResource(name: string, text: string, defaults: ResourceDefaults): TemplateResource {
   const template = fieldOf(parseToml(text), 'template')
   if (typeof template !== 'object' || template === null || Array.isArray(template) || template instanceof Date) {
-    throw wrong(name, 'the table [template] is missing')
+    throw configError(name, 'the table [template] is missing')
   }
-  const fields = new Fields(name, template as Record<string, unknown>)
+  const fields = new TomlFields(name, template as Record<string, unknown>)
   const warnings: string[] = []
   const ownPrefix = fields.text('prefix') ?? ''
   const prefix = cleanPath(`/${defaults.prefix || ownPrefix}`)
-  /** A user of another machine or container: confd, since 0.12, does not even look at the name. */
+  /** An unknown name is only a warning. It may belong to another machine or container, and confd has ignored the name since 0.12. */
   const idOf = (field: string, find: (name: string) => number | undefined): number | undefined => {
     const owner = fields.text(field)
     const id = owner === undefined ? undefined : find(owner)
@@ -110,13 +109,13 @@ export function parseResource(name: string, text: string, defaults: ResourceDefa
   }
   const { signal, pidFile, container } = resource.reload
   if (signal !== undefined && pidFile === undefined && container === undefined && !defaults.hasCommand) {
-    const somebody = 'reload_pid_file, reload_container or a COMMAND after --'
-    throw wrong(name, `reload_signal ${signal} has nothing to signal: expected ${somebody}`)
+    const expectedTargets = 'reload_pid_file, reload_container or a COMMAND after --'
+    throw configError(name, `reload_signal ${signal} has nothing to signal: expected ${expectedTargets}`)
   }
-  // It may be a misspelt check or mode.
-  const [unknown] = fields.unknown()
-  if (unknown !== undefined) throw wrong(name, `unknown field ${unknown}: correct or remove it`)
+  // An unknown field is an error, because it may be a misspelt `check_cmd` or `mode`.
+  const [unknown] = fields.unknownFields()
+  if (unknown !== undefined) throw configError(name, `unknown field ${unknown}: correct or remove it`)
   if (fields.text('group') !== undefined && resource.gid === undefined && dependsOnGroup(resource.mode ?? 0))
-    throw wrong(name, 'its group does not exist on this machine, so mode would let another group read the file')
+    throw configError(name, 'its group does not exist on this machine, so mode would let another group read the file')
   return { ...resource, warnings }
 }

@@ -1,42 +1,40 @@
 /**
- * confd's own settings: `confd.toml`, and its three variables.
- *
- * Owns: their names and types. Leaves to others: which of words, file and variables counts (the command).
+ * Reads confd's own settings from `confd.toml` and its three environment variables. The CLI decides how they combine with its flags.
  */
 
 import { parseSeconds } from '../../platform/duration.ts'
 import { readTextFile } from '../../platform/text-file.ts'
 import { parseToml } from '../../platform/toml-text.ts'
-import { problemOf } from './directory.ts'
+import { describeReadError } from './directory.ts'
 import { DURATION_MS_MAX } from './duration.ts'
 import { RenderError } from './errors.ts'
-import { Fields, wrong } from './fields.ts'
+import { configError, TomlFields } from './fields.ts'
 
-/** The longest time between two looks. Seconds. */
+/** The longest polling interval, in seconds. */
 export const INTERVAL_S_MAX = DURATION_MS_MAX / 1_000
 
-/** What the file says. Undefined: it is silent. */
+/** A field is undefined if the file does not set it. */
 export type ConfdSettings = Readonly<ReturnType<typeof readConfdSettings>>
 
-/** Reads the file; one that is not there says nothing. @throws RenderError on any other trouble. */
+/** Reads the file. A missing file counts as empty. @throws RenderError for any other problem. */
 export function readConfdSettings(file: string, env: Readonly<Record<string, string | undefined>>) {
   let table: Readonly<Record<string, unknown>> = {}
   const isMissing = (error: unknown): boolean => error instanceof Error && 'code' in error && error.code === 'ENOENT'
   try {
     table = parseToml(readTextFile(file))
   } catch (error) {
-    if (!isMissing(error)) throw new RenderError('MUSTER_RENDER_CONFIG', problemOf(file, error), error)
+    if (!isMissing(error)) throw new RenderError('MUSTER_RENDER_CONFIG', describeReadError(file, error), error)
   }
-  const fields = new Fields(file, table)
-  /** As in confd 0.16, whose variables stand in for what nothing else says. */
+  const fields = new TomlFields(file, table)
+  /** As in confd 0.16, an environment variable applies only if nothing else sets the field. */
   const orVariable = (field: string): string | undefined =>
     fields.text(field) ?? (env[`CONFD_${field.toUpperCase()}`] || undefined)
-  const given = fields.any('interval')
+  const given = fields.raw('interval')
   const interval = (typeof given === 'string' && parseSeconds(given)) || given
-  if (interval !== undefined && typeof interval !== 'number') throw wrong(file, 'interval is not a number')
+  if (interval !== undefined && typeof interval !== 'number') throw configError(file, 'interval is not a number')
   if (interval !== undefined && !(Number.isInteger(interval) && interval >= 1 && interval <= INTERVAL_S_MAX))
-    throw wrong(file, `interval is ${interval}: expected a whole number of seconds from 1 to ${INTERVAL_S_MAX}`)
-  for (const ignored of ['basic_auth', 'secret_keyring']) fields.any(ignored)
+    throw configError(file, `interval is ${interval}: expected a whole number of seconds from 1 to ${INTERVAL_S_MAX}`)
+  for (const ignored of ['basic_auth', 'secret_keyring']) fields.raw(ignored)
   const settings = {
     backend: fields.text('backend'),
     confdir: fields.text('confdir'),
@@ -58,5 +56,5 @@ export function readConfdSettings(file: string, env: Readonly<Record<string, str
     clientKey: orVariable('client_key'),
     clientInsecure: fields.switch('client_insecure'),
   }
-  return { ...settings, unknown: fields.unknown() }
+  return { ...settings, unknown: fields.unknownFields() }
 }

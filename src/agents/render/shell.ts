@@ -1,28 +1,26 @@
 /**
- * Check and reload commands.
- *
- * Owns: the timeout of a run, and the words for its end. Leaves to others: the run (`platform/shell-command.ts`).
+ * Runs check and reload commands with a timeout, and describes how they ended. `platform/shell-command.ts` starts the process.
  */
 
 import { runShell, type ShellOutcome } from '../../platform/shell-command.ts'
 
-/** Characters of output that are kept; of more, the end. */
+/** The most output that is kept. Longer output is cut at the beginning. */
 const OUTPUT_CHARS_MAX = 16 * 1024
 
 export interface CommandResult {
-  /** It ended with status 0, in time. */
+  /** The command exited with status 0 before the timeout. */
   readonly ok: boolean
-  /** How it ended, for people. */
+  /** Describes how the command ended, for messages. */
   readonly how: string
-  /** The end of both outputs. */
+  /** The end of standard output and standard error. */
   readonly output: string
 }
 
 /**
  * Runs `sh -c`. Never rejects.
  *
- * @param timeoutMs After it the command and its children are killed.
- * @param name Stuck runs are counted by it. Give one if the command's text differs from run to run.
+ * @param timeoutMs After this time the command and its children are killed.
+ * @param name The name under which stuck runs are counted. Pass one if the command's text differs between runs.
  */
 export async function runCommand(
   command: string,
@@ -41,10 +39,10 @@ export async function runCommand(
   clearTimeout(timer)
   signal?.removeEventListener('abort', interrupt)
   const ok = end.kind === 'exited' && end.code === 0 && !kill.signal.aborted
-  return { ok, how: wordsFor(end, kill.signal.reason), output }
+  return { ok, how: describeExit(end, kill.signal.reason), output }
 }
 
-function wordsFor(end: ShellOutcome, whyKilled: string | undefined): string {
+function describeExit(end: ShellOutcome, whyKilled: string | undefined): string {
   switch (end.kind) {
     case 'refused':
       return end.why

@@ -1,7 +1,7 @@
 /**
- * A text becomes a file, all at once or not at all.
+ * Replaces a file atomically, through a staged temporary file.
  *
- * Owns: which mode and owner it gets, comparing, the backup. Leaves to others: the text, who is told.
+ * It sets the mode and the owner, compares with the existing file, and makes the backup.
  */
 
 import { randomBytes } from 'node:crypto'
@@ -24,7 +24,7 @@ import {
 import { readBytesAsync } from '../../platform/text-file.ts'
 import { RenderError } from './errors.ts'
 
-/** Before the umask. */
+/** The mode before the umask is applied. */
 const MODE_PUBLIC = 0o644
 
 export interface FileRule {
@@ -33,62 +33,62 @@ export interface FileRule {
   readonly uid: number | undefined
   readonly gid: number | undefined
   readonly backup: boolean
-  /** The folders above it are made if they are missing. */
+  /** Create missing parent folders. */
   readonly makesFolder?: boolean
-  /** Without a `mode`, a new file is for its owner only. */
+  /** Without a `mode`, a new file is accessible only to its owner. */
   readonly isPrivate?: boolean
-  /** It gets its mode only when it takes its place. */
-  readonly isSpare?: boolean
+  /** The staged file stays private, and gets its mode only when it replaces the destination. */
+  readonly isRollbackCopy?: boolean
 }
 
-/** A file that is ready to take the place of another. Call `replace` or `discard`. */
+/** A temporary file that is ready to replace its destination. Call `replace` or `discard`. */
 export interface StagedFile {
   readonly path: string
-  /** The file in place has the same bytes and mode, and the same owner where one can be set. */
+  /** The existing file has the same bytes and mode, and the same owner if the owner can be set. */
   readonly same: boolean
-  /** Why it does not get the owner that the resource names; undefined: it does. */
+  /** Why the owner that the resource specifies could not be set. Undefined on success. */
   readonly disowned: string | undefined
   /**
-   * Puts it in place. @returns why it may not outlast a loss of power, though it is in place; undefined: it will.
-   * @throws RenderError: it is not in place.
+   * Replaces the destination. @returns the reason if the file was replaced but may not survive a power failure.
+   * @throws RenderError if the file was not replaced.
    */
   replace(): Promise<string | undefined>
-  /** Removes it. */
+  /** Removes the temporary file. */
   discard(): Promise<void>
 }
 
-interface Present extends FilePermissions {
+interface ExistingFile extends FilePermissions {
   readonly bytes: Buffer
 }
 
-/** Writes the text beside its place and to the disk. @throws RenderError */
+/** Writes the text to a temporary file next to the destination, and syncs it. @throws RenderError */
 export async function stageFile(rule: FileRule, text: string | Buffer): Promise<StagedFile> {
   const suffix = randomBytes(6).toString('hex')
   try {
     refusePlugNPlay()
     return await stage(rule, typeof text === 'string' ? Buffer.from(text) : text, suffix)
   } catch (error) {
-    // Without what is another each time, so that the same trouble reads the same.
+    // Remove the random suffix, so that the same problem always has the same message.
     const reason = messageOf(error).replaceAll(`.${suffix}`, '')
     throw new RenderError('MUSTER_RENDER_WRITE', `cannot write ${rule.dest}: ${reason}`, error)
   }
 }
 
 /**
- * A copy of the file in place, ready to take it again. Undefined: there is no file.
+ * Stages a copy of the existing file, for a rollback. Returns undefined if there is no file.
  *
- * It is made beforehand, so that a disk that is full afterwards keeps nobody from going back. @throws RenderError
+ * The copy is made in advance, so that a full disk cannot prevent the rollback. @throws RenderError
  */
-export async function keepFile(dest: string): Promise<StagedFile | undefined> {
-  const present = await look(dest)
-  if (present === undefined) return undefined
+export async function stageRollbackCopy(dest: string): Promise<StagedFile | undefined> {
+  const existing = await readExisting(dest)
+  if (existing === undefined) return undefined
   return stageFile(
-    { dest, mode: undefined, uid: undefined, gid: undefined, backup: false, isSpare: true },
-    present.bytes,
+    { dest, mode: undefined, uid: undefined, gid: undefined, backup: false, isRollbackCopy: true },
+    existing.bytes,
   )
 }
 
-/** Takes away what a file was put in place of that was not there. @throws RenderError */
+/** Rolls back a file that did not exist before. @throws RenderError */
 export async function removeFile(dest: string): Promise<void> {
   try {
     await rm(await targetOf(dest), { force: true })
@@ -98,15 +98,15 @@ export async function removeFile(dest: string): Promise<void> {
 }
 
 async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<StagedFile> {
-  // Its owner, its mode or its link would decide who gets the text.
+  // Another user's file could expose the text through its owner, its mode or its link target.
   if ((await isUntrustedFile(rule.dest)) && (await lstat(rule.dest)).uid !== rule.uid)
     throw new Error('it belongs to another user, in a folder where anybody may create files: remove it, or set owner')
   const dest = await targetOf(rule.dest)
   if (rule.makesFolder === true) await mkdir(dirname(dest), { recursive: true })
-  const present = await look(dest)
-  const mode = rule.mode ?? present?.mode
-  const uid = rule.uid ?? present?.uid ?? process.geteuid?.() ?? 0
-  const gid = rule.gid ?? present?.gid ?? process.getegid?.() ?? 0
+  const existing = await readExisting(dest)
+  const mode = rule.mode ?? existing?.mode
+  const uid = rule.uid ?? existing?.uid ?? process.geteuid?.() ?? 0
+  const gid = rule.gid ?? existing?.gid ?? process.getegid?.() ?? 0
   const draftPath = (target: string): string => join(dirname(target), `.${basename(target)}.${suffix}`)
   const draft = await DraftFile.open(dest, {
     mode: rule.isPrivate === true ? MODE_PRIVATE : MODE_PUBLIC,
@@ -115,46 +115,46 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
   })
   const discard = (): Promise<void> => draft[Symbol.asyncDispose]()
   try {
-    if (rule.isSpare === true) await draft.file.chmod(MODE_PRIVATE)
+    if (rule.isRollbackCopy === true) await draft.file.chmod(MODE_PRIVATE)
     await draft.file.writeFile(bytes)
-    // Sealing restores the mode, and `commit` does that for a spare.
-    await (rule.isSpare === true ? draft.file.sync() : draft.finishWriting())
+    // `seal` restores the mode. For a rollback copy, `commit` does that later.
+    await (rule.isRollbackCopy === true ? draft.file.sync() : draft.finishWriting())
   } catch (error) {
     await discard()
     throw error
   }
-  const isOwned = draft.chownFailure !== undefined || (present?.uid === uid && present.gid === gid)
-  const same = present?.bytes.equals(bytes) === true && present.mode === mode && isOwned
-  const asksOwner = rule.uid !== undefined || rule.gid !== undefined
+  const isOwned = draft.chownFailure !== undefined || (existing?.uid === uid && existing.gid === gid)
+  const same = existing?.bytes.equals(bytes) === true && existing.mode === mode && isOwned
+  const specifiesOwner = rule.uid !== undefined || rule.gid !== undefined
   const replace = async (): Promise<string | undefined> => {
     try {
-      // Under the name that the resource gives it: whoever looks for it knows of no other.
-      if (rule.backup && present !== undefined) {
-        // An operator who restricts the file means its copy too.
-        const permissions = { mode: present.mode & (mode ?? present.mode), uid, gid }
-        await replaceFile(`${rule.dest}.bak`, present.bytes, { permissions, draftPath }).catch(whyNotSynced)
+      // The backup is named after the resource's `dest`, not after a link's target, because that is the name that users know.
+      if (rule.backup && existing !== undefined) {
+        // If an operator restricts the file's mode, the backup is restricted too.
+        const permissions = { mode: existing.mode & (mode ?? existing.mode), uid, gid }
+        await replaceFile(`${rule.dest}.bak`, existing.bytes, { permissions, draftPath }).catch(whyNotSynced)
       }
       return await draft.commit().then(() => undefined, whyNotSynced)
     } catch (error) {
       throw new RenderError('MUSTER_RENDER_WRITE', `cannot replace ${rule.dest}: ${messageOf(error)}`, error)
     }
   }
-  return { path: draft.path, same, disowned: asksOwner ? draft.chownFailure : undefined, replace, discard }
+  return { path: draft.path, same, disowned: specifiesOwner ? draft.chownFailure : undefined, replace, discard }
 }
 
-/** Of a file that is replaced. It is more than a template can write. */
-const PRESENT_BYTES_MAX = 256 * 1024 * 1024
+/** The size limit for the file that is replaced. It is more than a template can write. */
+const EXISTING_BYTES_MAX = 256 * 1024 * 1024
 
-async function look(dest: string): Promise<Present | undefined> {
+async function readExisting(dest: string): Promise<ExistingFile | undefined> {
   try {
     const { mode, uid, gid } = await stat(dest)
-    return { bytes: await readBytesAsync(dest, PRESENT_BYTES_MAX), mode: mode & MODE_BITS, uid, gid }
+    return { bytes: await readBytesAsync(dest, EXISTING_BYTES_MAX), mode: mode & MODE_BITS, uid, gid }
   } catch (error) {
     return ifMissing(error)
   }
 }
 
-/** Some folders may not be opened for a sync, and some file systems refuse it. */
+/** A failed sync is not fatal: some folders cannot be opened for it, and some file systems do not support it. */
 function whyNotSynced(error: unknown): string {
   if (error instanceof NotSyncedError) return error.message
   throw error

@@ -1,18 +1,18 @@
-/** What this agent shows through `../status-server.ts`. */
+/** The pages that the render agent serves through `../status-server.ts`. */
 
 import type { Metric, StatusPages } from '../status-server.ts'
 import { indentedJson } from '../status-server.ts'
 import type { StoreHealth } from '../store-health.ts'
-import type { Agent } from './agent.ts'
+import type { RenderAgent } from './agent.ts'
 import type { JobState, TemplateJob } from './template-job.ts'
 
-/** A command's output may quote the file, and these pages need no login. */
+/** Replacement messages. A command's output may quote the file, and these pages need no login. */
 const COMMAND_FAILURES: ReadonlyMap<string, string> = new Map([
   ['MUSTER_RENDER_CHECK', 'check_cmd failed: see the log'],
   ['MUSTER_RENDER_RELOAD', 'the reload failed: see the log'],
 ])
 
-export function renderPages(agent: Agent, store: StoreHealth): StatusPages {
+export function renderPages(agent: RenderAgent, store: StoreHealth): StatusPages {
   return {
     status: () => indentedJson(statusOf(agent, store)),
     health() {
@@ -30,15 +30,15 @@ export function renderPages(agent: Agent, store: StoreHealth): StatusPages {
         Number(agent.lastGood.isInUse),
       ],
       ['broken', 'Template resources that cannot be read.', agent.broken.length],
-      ...ROWS.map(
+      ...TEMPLATE_METRICS.map(
         ([name, help, of]): Metric => [name, help, agent.jobs.map((job) => [{ template: job.resource.name }, of(job)])],
       ),
     ],
   }
 }
 
-/** Everything, for `/status`. Times as RFC 3339; null: never. */
-function statusOf(agent: Agent, store: StoreHealth): object {
+/** The body of `/status`. Times are in RFC 3339 format, or null for never. */
+function statusOf(agent: RenderAgent, store: StoreHealth): object {
   const { reachable, sinceMs, error } = store.state
   return {
     store: { reachable: reachable ?? null, since: timeOf(sinceMs), error: error ?? null, resyncs: agent.resyncs },
@@ -73,9 +73,9 @@ function timeOf(ms: number | undefined): string | null {
   return ms === undefined ? null : new Date(ms).toISOString()
 }
 
-type Row = readonly [name: string, help: string, of: (job: TemplateJob) => number]
+type TemplateMetric = readonly [name: string, help: string, of: (job: TemplateJob) => number]
 
-const ROWS: readonly Row[] = [
+const TEMPLATE_METRICS: readonly TemplateMetric[] = [
   ['last_index', 'Store index that the file reflects.', ({ state }) => state.lastIndex],
   [
     'last_success_seconds',

@@ -1,8 +1,7 @@
 /**
- * One template and its file.
+ * Renders one template, and tracks its state for the status pages and the log.
  *
- * Owns: making the file's text from keys, and what the status and the log say of the template. Leaves to others: when (file-group), putting
- * the file in place (exchange).
+ * `file-group.ts` decides when to render, and `file-swap.ts` replaces the file.
  */
 
 import { existsSync } from 'node:fs'
@@ -14,45 +13,45 @@ import { RenderError } from './errors.ts'
 import type { Snapshot } from './feed.ts'
 import type { GoodFiles } from './good-files.ts'
 import type { ReloadPorts } from './reload.ts'
-import { parseConfdTemplate, type RenderSettings, renderText } from './render-text.ts'
+import { parseConfdTemplate, type RenderTextOptions, renderText } from './render-text.ts'
 import type { TemplateResource } from './resource.ts'
 import { type StagedFile, stageFile } from './stage.ts'
 import type { ParsedTemplate } from './template/nodes.ts'
 
-/** How files are made, the same for all. */
+/** The settings that all jobs share. */
 export interface JobSettings {
-  /** Change nothing, say what would be. */
+  /** Change nothing, and only log what would change. */
   readonly noop: boolean
   /** Neither check nor reload. */
   readonly syncOnly: boolean
-  /** Leave the file that was made beside its place. */
+  /** Keep the staged file next to the destination. */
   readonly keepStageFile: boolean
-  /** The keys are read with a login, so other users of this machine may have no right to them. */
+  /** The keys are read with a login, so other users of this machine may not be allowed to see them. */
   readonly hasLogin: boolean
-  readonly surroundings: Omit<RenderSettings, 'missingIsEmpty'>
+  readonly host: Omit<RenderTextOptions, 'missingIsEmpty'>
   readonly reloadPorts: ReloadPorts
   readonly goodFiles?: GoodFiles | undefined
   readonly isInGroup?: boolean
   readonly log: Log
 }
 
-/** What an operator sees. Times in milliseconds since 1970; undefined: never. */
+/** The state that the status pages show. Times are in milliseconds since 1970, or undefined for never. */
 export interface JobState {
-  /** Index up to which the file follows the store; moves only when everything succeeded. */
+  /** The store index that the file reflects. It advances only when all steps have succeeded. */
   lastIndex: number
   lastSuccessMs: number | undefined
   lastErrorMs: number | undefined
-  /** Undefined: the last attempt succeeded. */
+  /** Undefined if the last attempt succeeded. */
   error: { readonly code: string; readonly message: string } | undefined
   renders: number
   replaced: number
   reloads: number
   failures: number
-  /** The file is new and its readers have not been told. */
+  /** The file was replaced, and its reload is still pending. */
   owesReload: boolean
 }
 
-const STATE_AT_FIRST: Readonly<JobState> = {
+const INITIAL_STATE: Readonly<JobState> = {
   lastIndex: 0,
   lastSuccessMs: undefined,
   lastErrorMs: undefined,
@@ -65,35 +64,35 @@ const STATE_AT_FIRST: Readonly<JobState> = {
 }
 
 export interface FailureDetails {
-  /** The keys with which it failed. Missing: they could not be read. */
+  /** The keys with which the attempt failed. Absent if they could not be read. */
   readonly snapshots?: readonly Snapshot[]
-  /** What is in place, where it is not simply what was there before. */
-  readonly standing?: string | undefined
-  /** The template of the same change that is to blame. */
+  /** Describes the state of the file, unless it was left untouched. */
+  readonly fileState?: string | undefined
+  /** The other template of the same change that caused the failure. */
   readonly culprit?: TemplateJob | undefined
 }
 
 export class TemplateJob {
   readonly resource: TemplateResource
   readonly state: JobState
-  /** A change is known that the file does not show yet, or an attempt is due again. */
+  /** The file does not reflect a known change yet, or a retry is due. */
   pending = false
   readonly #settings: JobSettings
   #parsed: { readonly source: string; readonly template: ParsedTemplate } | undefined
   /** The keys of the last attempt, if that failed. */
   #failedWith: readonly Snapshot[] | undefined
   #rendered: { readonly snapshots: readonly Snapshot[]; readonly atMs: number } | undefined
-  /** Why the file has another owner than the resource names, as it was said. */
-  #disowned: string | undefined
+  /** The last logged reason why the file's owner could not be set. */
+  #loggedOwnerError: string | undefined
 
-  /** @param before What a work that has ended left for this one: above all the reload that it owes. */
-  constructor(resource: TemplateResource, settings: JobSettings, before = STATE_AT_FIRST) {
+  /** @param before The state of the previous job for this file, which may include a pending reload. */
+  constructor(resource: TemplateResource, settings: JobSettings, before = INITIAL_STATE) {
     this.resource = resource
     this.state = { ...before }
     this.#settings = settings
   }
 
-  /** Makes the file, beside its place. @throws RenderError */
+  /** Writes the staged file next to the destination. @throws RenderError */
   async stage(text: string): Promise<StagedFile> {
     const { resource } = this
     const { noop, hasLogin, log } = this.#settings
@@ -103,11 +102,11 @@ export class TemplateJob {
     )
     const fields = { template: resource.name, dest: resource.dest, staged: staged.path }
     if (noop) log.info(fields, staged.same ? 'in sync' : 'would be replaced (noop)')
-    else this.#sayOwner(staged)
+    else this.#logOwnerError(staged)
     return staged
   }
 
-  /** The file is what these keys make, and its readers know. */
+  /** Records that the file reflects these keys, and has been reloaded. */
   succeeded(snapshots: readonly Snapshot[]): void {
     const { state, resource } = this
     const index = Math.max(0, ...snapshots.map((one) => one.index))
@@ -119,17 +118,20 @@ export class TemplateJob {
     this.#failedWith = undefined
   }
 
-  failed(error: unknown, { snapshots, standing, culprit }: FailureDetails): void {
+  failed(error: unknown, { snapshots, fileState, culprit }: FailureDetails): void {
     const { state, resource } = this
     const code = error instanceof Error && 'code' in error ? String(error.code) : 'unexpected'
     const message = `${culprit === undefined ? '' : `it belongs with ${culprit.resource.name}: `}${messageOf(error)}`
     state.failures += 1
     state.lastErrorMs = Date.now()
-    // Said once, and again when it changes: an attempt a minute would fill the log.
+    // Log an error only when it changes. One retry a minute would fill the log.
     if (state.error?.message !== message) {
       const rest = code === 'unexpected' && error instanceof Error ? { stack: error.stack } : {}
-      const there = standing ?? (existsSync(resource.dest) ? 'the last good file stays' : 'there is no file yet')
-      this.#settings.log.error({ template: resource.name, dest: resource.dest, code, ...rest }, `${there}: ${message}`)
+      const outcome = fileState ?? (existsSync(resource.dest) ? 'the last good file stays' : 'there is no file yet')
+      this.#settings.log.error(
+        { template: resource.name, dest: resource.dest, code, ...rest },
+        `${outcome}: ${message}`,
+      )
     }
     state.error = { code, message }
     this.#failedWith = snapshots
@@ -140,15 +142,15 @@ export class TemplateJob {
     return this.#failedWith !== undefined && haveSameValues(this.#failedWith, snapshots)
   }
 
-  /** Said once: nothing can be done about it here, and the file is good. */
-  #sayOwner({ disowned }: StagedFile): void {
+  /** Logs the error only once: the agent cannot fix it, and the file's contents are correct. */
+  #logOwnerError({ disowned }: StagedFile): void {
     const { name, dest } = this.resource
-    if (disowned !== undefined && disowned !== this.#disowned)
+    if (disowned !== undefined && disowned !== this.#loggedOwnerError)
       this.#settings.log.warn({ template: name, dest }, `cannot set the owner of the file: ${disowned}`)
-    this.#disowned = disowned
+    this.#loggedOwnerError = disowned
   }
 
-  /** @param snapshots One for each key of the resource. @throws RenderError; errors of templates. */
+  /** @param snapshots One for each key of the resource. @throws RenderError; template errors. */
   async render(snapshots: readonly Snapshot[]): Promise<string> {
     const { resource } = this
     snapshots.forEach(({ missing }, at) => {
@@ -165,22 +167,25 @@ export class TemplateJob {
     const expiring = snapshots.flatMap((one) => [...(one.expiring ?? [])])
     const scope = { followed, expiring: () => new Set(expiring.map((key) => withoutPrefix(key, resource.prefix))) }
     const nowMs = this.#clockFor(snapshots)
-    const text = await renderText(template, values, { ...this.#settings.surroundings, missingIsEmpty, scope, nowMs })
+    const text = await renderText(template, values, { ...this.#settings.host, missingIsEmpty, scope, nowMs })
     this.state.renders += 1
     return text
   }
 
-  /** A timestamp must not make a file look new while its keys are held back: that would restart all copies, or retry a fatal file for ever. */
+  /**
+   * Freezes the template's clock while its keys are unchanged. Otherwise a timestamp would make the file look new, which would restart all
+   * participants of a group, or retry a file that crashes the program for ever.
+   */
   #clockFor(snapshots: readonly Snapshot[]): () => number {
-    const { surroundings, isInGroup, goodFiles } = this.#settings
-    if (isInGroup !== true && goodFiles === undefined) return surroundings.nowMs
+    const { host, isInGroup, goodFiles } = this.#settings
+    if (isInGroup !== true && goodFiles === undefined) return host.nowMs
     const last = isInGroup === true || goodFiles?.error !== undefined ? this.#rendered : undefined
-    const atMs = last !== undefined && haveSameValues(last.snapshots, snapshots) ? last.atMs : surroundings.nowMs()
+    const atMs = last !== undefined && haveSameValues(last.snapshots, snapshots) ? last.atMs : host.nowMs()
     this.#rendered = { snapshots, atMs }
     return () => atMs
   }
 
-  /** Read each time, so that a mended template counts at the next attempt; parsed when it is another. */
+  /** Reads the template each time, so that a fix takes effect at the next attempt. It is parsed only if it has changed. */
   async #template(): Promise<ParsedTemplate> {
     const { src } = this.resource
     let source: string
@@ -191,7 +196,7 @@ export class TemplateJob {
         error instanceof TextError ? `${src} ${messageOf(error)}` : `cannot read ${src}: ${messageOf(error)}`
       throw new RenderError('MUSTER_RENDER_CONFIG', problem, error)
     }
-    // What a disk that was full left of it, or an editor that is just writing.
+    // An empty template may be the result of a full disk, or of an editor that is still writing.
     if (source === '') throw new RenderError('MUSTER_RENDER_CONFIG', `${src} is empty`)
     if (this.#parsed?.source !== source) this.#parsed = { source, template: parseConfdTemplate(basename(src), source) }
     return this.#parsed.template
@@ -205,7 +210,7 @@ function haveSameValues(before: readonly Snapshot[], after: readonly Snapshot[])
   })
 }
 
-/** As confd takes it off: the text, not the directory. */
+/** Removes the prefix as confd does: as a string, ignoring path boundaries. */
 function withoutPrefix(key: string, prefix: string): string {
   if (prefix === '/' || !key.startsWith(prefix)) return key
   return `/${key.slice(prefix.length).replace(/^\/+/, '')}`

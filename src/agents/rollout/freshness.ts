@@ -11,7 +11,7 @@ import { type Cohort, SEEN } from '../../rollout/records.ts'
 import { settingsOf } from '../../rollout/settings.ts'
 import { SILENT } from '../log.ts'
 import { DocumentSource } from '../render/document-source.ts'
-import { readOnce, type Snapshot } from '../render/feed.ts'
+import { readSnapshot, type Snapshot } from '../render/feed.ts'
 import { stagedPairs } from './staged-keys.ts'
 
 type Reading = readonly (readonly [path: string, now: Snapshot])[]
@@ -58,7 +58,7 @@ export async function isStored(
 
 async function readPaths(client: ClusterClient, paths: readonly string[], signal: AbortSignal): Promise<Reading> {
   const read: [string, Snapshot][] = []
-  for (const path of paths) read.push([path, await readOnce(new DocumentSource(client, SILENT), path, signal)])
+  for (const path of paths) read.push([path, await readSnapshot(new DocumentSource(client, SILENT), path, signal)])
   return read
 }
 

@@ -6,10 +6,10 @@
 
 import { trustedReason } from '../../platform/public-reason.ts'
 import { Debounce } from '../render/debounce.ts'
-import type { Wait } from '../render/duration.ts'
-import type { Follower } from '../render/follower.ts'
+import type { DebounceWait } from '../render/duration.ts'
+import type { PathFollower } from '../render/follower.ts'
 import type { GoodFiles } from '../render/good-files.ts'
-import { FollowedKeys, type Keys, type KeysUser, type Stager } from '../render/keys.ts'
+import { FollowedKeys, type KeyConsumer, type KeySource, type Stager } from '../render/key-source.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import { Copy } from './copy.ts'
 import type { CopyOptions, Newest, Program } from './ports.ts'
@@ -25,7 +25,7 @@ export interface GroupOptions extends Omit<CopyOptions, 'paths' | 'program'> {
   /** Keys with a TTL wait for a turn too, unless they are live by their path. */
   readonly stagesExpiring?: boolean
   /** Changes that come within this become one version. */
-  readonly wait: Wait
+  readonly wait: DebounceWait
 }
 
 export class Group implements Stager {
@@ -47,11 +47,11 @@ export class Group implements Stager {
     })
     options.supervisor.mayRecover = () => this.#present?.copy.trials.mayRecover === true
     if (options.goodFiles !== undefined)
-      options.goodFiles.hasOtherWayBack = () => this.#present?.copy.trials.isOnTrial === true
+      options.goodFiles.hasOtherRollback = () => this.#present?.copy.trials.isOnTrial === true
     options.supervisor.ending.addEventListener('abort', () => void this.close())
   }
 
-  stage(follower: Follower, followed: readonly string[], user: KeysUser): Keys {
+  stage(follower: PathFollower, followed: readonly string[], user: KeyConsumer): KeySource {
     const { group, log } = this.#options
     const keys = new StagedKeys(
       new FollowedKeys(follower),
@@ -61,7 +61,7 @@ export class Group implements Stager {
       this.#options.stagesExpiring,
     )
     const { paths, live } = keys
-    if (JSON.stringify(paths) === JSON.stringify(this.#present?.keys.paths)) return this.#present?.keys as Keys
+    if (JSON.stringify(paths) === JSON.stringify(this.#present?.keys.paths)) return this.#present?.keys as KeySource
     this.#leave()
     if (this.#isClosed || this.#options.supervisor.ending.aborted) return keys
     if (paths.length === 0)
@@ -106,7 +106,7 @@ export class Group implements Stager {
     return this.#newest
   }
 
-  #programOf(keys: StagedKeys, user: KeysUser): Program {
+  #programOf(keys: StagedKeys, user: KeyConsumer): Program {
     const { supervisor, goodFiles, reloadsBlindly } = this.#options
     return {
       newest: () => (keys === this.#present?.keys ? this.#read() : undefined),

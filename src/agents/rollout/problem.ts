@@ -1,6 +1,6 @@
 /** What the group is told when settings do not reach the program. The error itself may quote them, and stays in the log. */
 import { type Diagnosis, type PublicReason, publicReason, trustedReason } from '../../platform/public-reason.ts'
-import type { KeysUser } from '../render/keys.ts'
+import type { KeyConsumer } from '../render/key-source.ts'
 
 const OTHER = publicReason`the settings cannot be applied`
 const BY_CODE: ReadonlyMap<string | undefined, PublicReason> = new Map([
@@ -12,7 +12,7 @@ const BY_CODE: ReadonlyMap<string | undefined, PublicReason> = new Map([
   ['MUSTER_TEMPLATE_FAILED', publicReason`the template failed`],
 ])
 
-export function problemOf({ problem, failedTemplate: template }: KeysUser): Diagnosis | undefined {
+export function problemOf({ problem, failedTemplate: template }: KeyConsumer): Diagnosis | undefined {
   if (problem === undefined) return undefined
   const what = template ? publicReason`${trustedReason(template.name)}: ${BY_CODE.get(template.code) ?? OTHER}` : OTHER
   return { reason: publicReason`${what}; see the log of that copy`, output: problem }

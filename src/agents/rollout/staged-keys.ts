@@ -7,29 +7,29 @@ import { isWithin } from '../../document/node.ts'
 import { type KeyValuePairs, settingsOf, type VersionSettings } from '../../rollout/settings.ts'
 import type { AgentLog } from '../log.ts'
 import type { Snapshot } from '../render/feed.ts'
-import type { Keys } from '../render/keys.ts'
-import { LastGood } from '../render/last-good.ts'
+import type { KeySource } from '../render/key-source.ts'
+import { LastGoodKeys } from '../render/last-good.ts'
 import type { Newest } from './ports.ts'
 
 /** Registrator writes instances there without a TTL. */
 const INSTANCE_PATHS = ['/services', '/skydns']
 const READER = 'group'
 
-export class StagedKeys implements Keys {
+export class StagedKeys implements KeySource {
   /** The followed paths that may hold configuration, and the parts of them that do not. */
   readonly paths: readonly string[]
   readonly live: readonly string[]
   settings: VersionSettings | undefined
   /** The program is being brought to these settings. */
   isSwitching = false
-  readonly #keys: Keys
+  readonly #keys: KeySource
   readonly #stagesExpiring: boolean
   /** A store that has lost a path has not changed it. */
-  readonly #lastGood: LastGood
+  readonly #lastGood: LastGoodKeys
   readonly #last = new Map<string, Snapshot>()
 
   constructor(
-    keys: Keys,
+    keys: KeySource,
     followed: readonly string[],
     exempt: readonly string[],
     log: AgentLog,
@@ -40,7 +40,7 @@ export class StagedKeys implements Keys {
     this.paths = [...new Set(followed)].filter((path) => !live.some((one) => isWithin(one, path))).sort()
     this.live = live.filter((one) => this.paths.some((path) => isWithin(path, one))).sort()
     this.#keys = keys
-    this.#lastGood = new LastGood(log)
+    this.#lastGood = new LastGoodKeys(log)
   }
 
   prepare(paths: readonly string[], signal: AbortSignal): Promise<void> {

@@ -9,9 +9,9 @@ import { isDeepStrictEqual } from 'node:util'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { Log } from '../../platform/logger.ts'
 import { EnvFollower } from '../env/env-follower.ts'
-import type { Wait } from '../render/duration.ts'
-import type { Follower } from '../render/follower.ts'
-import type { Keys, KeysUser, Stager } from '../render/keys.ts'
+import type { DebounceWait } from '../render/duration.ts'
+import type { PathFollower } from '../render/follower.ts'
+import type { KeyConsumer, KeySource, Stager } from '../render/key-source.ts'
 import type { StateCache } from '../state-cache.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 
@@ -24,7 +24,7 @@ export interface ConfigurationOptions {
   /** Those of them that need not exist. */
   readonly optional: readonly string[]
   readonly upcase: boolean
-  readonly wait: Wait
+  readonly wait: DebounceWait
   /** What the program has beside the keys, which win. */
   readonly baseEnv: () => NodeJS.ProcessEnv
   /** Sent when a file has changed. Undefined: the program is restarted. */
@@ -34,7 +34,7 @@ export interface ConfigurationOptions {
   readonly log: Log
 }
 
-export class Configuration implements Stager, KeysUser {
+export class Configuration implements Stager, KeyConsumer {
   readonly lastGood = {
     trust: (isGood: boolean): void => {
       for (const part of [this.#env, this.#files]) part?.lastGood.trust(isGood)
@@ -42,7 +42,7 @@ export class Configuration implements Stager, KeysUser {
   }
   readonly #options: ConfigurationOptions
   readonly #env: EnvFollower
-  #files: KeysUser | undefined
+  #files: KeyConsumer | undefined
   #hasFiles = false
   #variables: Variables | undefined
   /** Those of the last version that reached the program. Undefined: it has not started. */
@@ -66,12 +66,12 @@ export class Configuration implements Stager, KeysUser {
     return this.#files?.problem ?? this.#env.problem ?? this.#refusal
   }
 
-  get failedTemplate(): KeysUser['failedTemplate'] {
+  get failedTemplate(): KeyConsumer['failedTemplate'] {
     return this.#files?.failedTemplate
   }
 
   /** Call it once. @param paths Those of the files, and the prefixes. */
-  stage(follower: Follower, paths: readonly string[], files?: KeysUser): Keys {
+  stage(follower: PathFollower, paths: readonly string[], files?: KeyConsumer): KeySource {
     const { group, supervisor } = this.#options
     this.#files = files
     this.#hasFiles = files === undefined
@@ -86,7 +86,7 @@ export class Configuration implements Stager, KeysUser {
     await this.#startIfComplete()
   }
 
-  /** As `ReloadPorts.tellChild`. */
+  /** As `ReloadPorts.notifyChild`. */
   async fileChanged(signal = this.#options.reloadSignal): Promise<boolean> {
     const { supervisor, log } = this.#options
     if (!supervisor.isRunning) return false

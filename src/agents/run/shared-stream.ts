@@ -117,7 +117,7 @@ class Reader {
   async give(all: Views, isAnew: boolean): Promise<void> {
     const own = [...all].filter(([path]) => this.paths.has(path))
     if (own.length === 0 || this.#ended !== undefined) return
-    const views = new Map(own.map(([path, view]) => [path, isAnew ? { ...view, isAnew } : view]))
+    const views = new Map(own.map(([path, view]) => [path, isAnew ? { ...view, isRestart: isAnew } : view]))
     await new Promise<void>((taken) => {
       this.#pending = { views, taken }
       this.#wake()

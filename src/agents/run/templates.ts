@@ -1,11 +1,11 @@
 /** The templates of `muster run --confdir`. Loaded only if there are any, which saves the others their memory. */
 import process from 'node:process'
-import { Agent } from '../render/agent.ts'
+import { RenderAgent } from '../render/agent.ts'
 import { type ResourceDirectory, readDirectory } from '../render/directory.ts'
 import { RenderError } from '../render/errors.ts'
 import type { FeedSource } from '../render/feed.ts'
-import { SYSTEM_NAMES } from '../render/names.ts'
-import { meansChild } from '../render/reload.ts'
+import { targetsChild } from '../render/reload.ts'
+import { SYSTEM_RESOLVER } from '../render/system-resolver.ts'
 import { livePathAmong } from '../rollout/staged-keys.ts'
 import type { Configuration, ConfigurationOptions } from './configuration.ts'
 
@@ -15,7 +15,7 @@ export function readTemplates(directory: string, live: readonly string[], hasRel
   if (found.broken[0] !== undefined) throw found.broken[0].error
   for (const { name, keys, reload } of found.resources) {
     const path = livePathAmong(keys, live)
-    if (path === undefined || hasReloadSignal || reload.signal !== undefined || !meansChild(reload)) continue
+    if (path === undefined || hasReloadSignal || reload.signal !== undefined || !targetsChild(reload)) continue
     throw new RenderError(
       'MUSTER_RENDER_CONFIG',
       `${name} follows ${path}, so a change would restart all copies at once: give --reload-signal, or a reload_cmd`,
@@ -31,12 +31,12 @@ export function followTemplates(
   configuration: Configuration,
   { supervisor, prefixes, hasLogin, cache, log }: ConfigurationOptions,
 ): Promise<void> {
-  const agent = new Agent({
+  const agent = new RenderAgent({
     source,
     cache,
     log,
     stager: configuration,
-    morePaths: prefixes,
+    extraPaths: prefixes,
     load: () => directory,
     settings: {
       isInGroup: true,
@@ -44,8 +44,8 @@ export function followTemplates(
       noop: false,
       syncOnly: false,
       keepStageFile: false,
-      surroundings: { env: process.env, nowMs: Date.now, resolver: SYSTEM_NAMES, utc: false },
-      reloadPorts: { tellChild: (signal) => configuration.fileChanged(signal), env: process.env },
+      host: { env: process.env, nowMs: Date.now, resolver: SYSTEM_RESOLVER, utc: false },
+      reloadPorts: { notifyChild: (signal) => configuration.fileChanged(signal), env: process.env },
       log,
     },
   })

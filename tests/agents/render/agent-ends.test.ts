@@ -22,7 +22,7 @@ function isAlive(pid: number): boolean {
 
 /** Ends with the test. */
 function lookEverySoOften({ agent, over }: RenderRig): void {
-  const looking = agent.every(3_600_000, over.signal)
+  const looking = agent.poll(3_600_000, over.signal)
   onTestFinished(async () => {
     over.abort()
     await looking
@@ -86,7 +86,7 @@ describe.each(['once', 'every'] as const)('the end comes while a command runs, %
     await rig.template('a', LIST, `keys = ["/s"]\ncheck_cmd = "echo $$ >${rig.path('pid')}; ${check}"`)
     await rig.template('b', LIST, 'keys = ["/s"]\nreload_cmd = "true"')
     const { signal } = rig.over
-    const looking = mode === 'once' ? rig.agent.once(signal) : rig.agent.every(3_600_000, signal)
+    const looking = mode === 'once' ? rig.agent.once(signal) : rig.agent.poll(3_600_000, signal)
     const pid = await eventually('the check', async () => Number(await rig.read('pid')) || undefined)
     return { rig, looking, pid }
   }

@@ -256,7 +256,7 @@ describe('a reload', () => {
   })
 
   test('of nobody does not count', async () => {
-    const rig = await startRenderRig({ reloadPorts: { tellChild: async () => false } })
+    const rig = await startRenderRig({ reloadPorts: { notifyChild: async () => false } })
     await rig.client.set('/s/a', '1')
     await rig.template('web', LIST, 'keys = ["/s"]')
     expect(await rig.agent.once(rig.over.signal)).toBe(true)
@@ -354,7 +354,7 @@ test('every so often: a directory that was read again is looked at at once', asy
   const rig = await startRenderRig()
   await rig.client.set('/s/a', '1')
   await rig.template('web', LIST, 'keys = ["/s"]')
-  const looking = rig.agent.every(3_600_000, rig.over.signal)
+  const looking = rig.agent.poll(3_600_000, rig.over.signal)
   await until(rig, 'web', '1;')
   await rig.template('two', LIST, 'keys = ["/s"]')
   await rig.agent.reread('every', rig.over.signal)
@@ -367,7 +367,7 @@ test('every so often: a failure is tried again much sooner, by the way of those 
   const rig = await startRenderRig()
   await rig.client.set('/s/a', '1')
   await rig.template('web', LIST, `keys = ["/s"]\nreload_cmd = "test -e ${rig.path('ready')}"`)
-  const looking = rig.agent.every(3_600_000, rig.over.signal)
+  const looking = rig.agent.poll(3_600_000, rig.over.signal)
   await eventually('two failures', () => stateOf(rig).failures >= 2)
   await writeFile(rig.path('ready'), '')
   await eventually('the reload', () => stateOf(rig).reloads === 1)

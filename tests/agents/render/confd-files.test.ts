@@ -37,7 +37,7 @@ const REFUSED: Readonly<Record<string, string>> = {
 test('a directory of public kinds of files is made as confd 0.16 makes it', async () => {
   const env = { APP: 'shop', NODE: 'node1' }
   const resolver = { addresses: async () => [], services: async () => [] }
-  const rig = await startRenderRig({ settings: { surroundings: { env, nowMs: Date.now, resolver, utc: true } } })
+  const rig = await startRenderRig({ settings: { host: { env, nowMs: Date.now, resolver, utc: true } } })
   for (const [path, value] of Object.entries(keys)) {
     rig.http.member.apply({ kind: 'set', path, value, dir: false, ttl: undefined, refresh: false })
   }

@@ -1,7 +1,7 @@
 /** When one template is looked at: after changes, after failures, and never twice at a time. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { FileGroup } from '../../../src/agents/render/file-group.ts'
-import type { Keys } from '../../../src/agents/render/keys.ts'
+import type { KeySource } from '../../../src/agents/render/key-source.ts'
 import { parseResource } from '../../../src/agents/render/resource.ts'
 import { type JobSettings, TemplateJob } from '../../../src/agents/render/template-job.ts'
 
@@ -15,8 +15,8 @@ afterEach(() => {
 const LOG = { debug() {}, info() {}, warn() {}, error() {} }
 const SETTINGS: JobSettings = {
   ...{ noop: false, syncOnly: false, keepStageFile: false, log: LOG },
-  reloadPorts: { tellChild: undefined, env: {} },
-  surroundings: {
+  reloadPorts: { notifyChild: undefined, env: {} },
+  host: {
     ...{ env: {}, nowMs: () => 0, utc: true },
     resolver: { addresses: () => Promise.resolve([]), services: () => Promise.resolve([]) },
   },
@@ -38,7 +38,7 @@ test('a change that comes while a retry is under way waits for it, and is looked
   let looks = 0
   let inside = 0
   let most = 0
-  const keys: Keys = {
+  const keys: KeySource = {
     async prepare() {
       looks += 1
       inside += 1
@@ -68,7 +68,7 @@ test('a change that comes while a retry is under way waits for it, and is looked
 
 test('one that was stopped asks for nothing more, whoever wants an attempt', async () => {
   let asked = 0
-  const keys: Keys = {
+  const keys: KeySource = {
     async prepare() {
       asked += 1
     },

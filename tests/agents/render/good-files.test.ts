@@ -8,7 +8,7 @@ test.each([
 ])('the old files have failed too: %s; they are put back: %s', async (haveFailed, arePutBack) => {
   const supervisor = { async start() {} }
   const files = new GoodFiles(supervisor, 60_000, async () => {})
-  const place = (text) => files.placing(new Map([['/app.conf', text]]), async () => {})
+  const place = (text) => files.trackPlacement(new Map([['/app.conf', text]]), async () => {})
   await place('old')
   await files.start()
   if (haveFailed) expect(supervisor.rescue(1)).toBe(false)

@@ -2,7 +2,7 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
-import { LastGood } from '../../../src/agents/render/last-good.ts'
+import { LastGoodKeys } from '../../../src/agents/render/last-good.ts'
 import { parseConfdTemplate, renderText } from '../../../src/agents/render/render-text.ts'
 import { runCommand } from '../../../src/agents/render/shell.ts'
 import { eventually, NEVER_MS } from '../../support/eventually.ts'
@@ -18,7 +18,7 @@ test.each([
   ['vanished without an event', [gone(99, { isReread: true })], true],
   ['were lost, and the directory was made anew', [gone(3), gone(4, { missing: false })], false],
 ])('keys that %s', (_, snapshots, areKept) => {
-  const lastGood = new LastGood(SILENT)
+  const lastGood = new LastGoodKeys(SILENT)
   const used = [GOOD, ...snapshots].map((snapshot) => {
     const read = lastGood.read('file', { snapshot: () => snapshot }, ['/app'])
     lastGood.keep('file', ['/app'], read)

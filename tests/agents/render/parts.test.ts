@@ -11,15 +11,15 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { environmentOf, mergeEnvironments, variableName } from '../../../src/agents/env/environment.ts'
 import { Debounce } from '../../../src/agents/render/debounce.ts'
 import { LACKS_HIDDEN_KEYS } from '../../../src/agents/render/document-source.ts'
-import { baseOf, cleanPath, globTest } from '../../../src/agents/render/functions/glob.ts'
+import { baseOf, cleanPath, compileGlob } from '../../../src/agents/render/functions/glob.ts'
 import { signalReaders } from '../../../src/agents/render/reload.ts'
-import { parseConfdTemplate, type RenderSettings, renderText } from '../../../src/agents/render/render-text.ts'
+import { parseConfdTemplate, type RenderTextOptions, renderText } from '../../../src/agents/render/render-text.ts'
 import { runCommand } from '../../../src/agents/render/shell.ts'
 import { TestAuthority } from '../../support/certificates.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { cases } from '../../support/search.ts'
 
-const QUIET: RenderSettings = {
+const QUIET: RenderTextOptions = {
   env: {},
   nowMs: () => 0,
   resolver: { addresses: () => Promise.resolve([]), services: () => Promise.resolve([]) },
@@ -203,7 +203,7 @@ describe('a template that goes on and on is ended', () => {
 
 describe('patterns of keys', () => {
   test('stop at slashes, and a malformed one is refused', () => {
-    const matches = (pattern: string, key: string): boolean => globTest(pattern)(key)
+    const matches = (pattern: string, key: string): boolean => compileGlob(pattern)(key)
     expect(matches('/a/*', '/a/b')).toBe(true)
     expect(matches('/a/*', '/a/b/c')).toBe(false)
     expect(matches('/a/[b-d]?', '/a/cx')).toBe(true)
@@ -214,8 +214,8 @@ describe('patterns of keys', () => {
   })
 
   test('with many stars end in time', () => {
-    expect(globTest(`/${'*a'.repeat(20)}*b`)(`/${'a'.repeat(5_000)}`)).toBe(false)
-    expect(globTest(`/${'*a'.repeat(20)}*b`)(`/${'a'.repeat(5_000)}b`)).toBe(true)
+    expect(compileGlob(`/${'*a'.repeat(20)}*b`)(`/${'a'.repeat(5_000)}`)).toBe(false)
+    expect(compileGlob(`/${'*a'.repeat(20)}*b`)(`/${'a'.repeat(5_000)}b`)).toBe(true)
   })
 
   test('mean what a search of all ways to share the text among the stars says, with any character of ASCII', () => {
@@ -251,7 +251,7 @@ describe('patterns of keys', () => {
     fc.assert(
       fc.property(world, ({ units, chars }) => {
         const pattern = units.map((unit) => (unit === '*' ? unit : unit.glob)).join('')
-        expect(globTest(pattern)(chars.join(''))).toBe(slow(units, chars.join('')))
+        expect(compileGlob(pattern)(chars.join(''))).toBe(slow(units, chars.join('')))
       }),
       { numRuns: cases(5_000) },
     )
@@ -261,11 +261,11 @@ describe('patterns of keys', () => {
     for (let code = 0x21; code <= 0x7e; code += 1) {
       const char = String.fromCharCode(code)
       const pattern = /[*?[\\]/.test(char) ? `\\${char}` : char
-      expect(globTest(`/services/my${pattern}app/*`)(`/services/my${char}app/x`), char).toBe(true)
-      expect(globTest(`/my${pattern}app`)('/my0app'), char).toBe(char === '0')
+      expect(compileGlob(`/services/my${pattern}app/*`)(`/services/my${char}app/x`), char).toBe(true)
+      expect(compileGlob(`/my${pattern}app`)('/my0app'), char).toBe(char === '0')
     }
-    expect(globTest('[\u{ff00}-\u{1f600}]')('\u{1f5ff}')).toBe(true)
-    expect(globTest('[\u{1f600}-\u{ff00}]')('\u{1f5ff}')).toBe(false)
+    expect(compileGlob('[\u{ff00}-\u{1f600}]')('\u{1f5ff}')).toBe(true)
+    expect(compileGlob('[\u{1f600}-\u{ff00}]')('\u{1f5ff}')).toBe(false)
   })
 
   test('paths are cleaned as Go cleans them', () => {

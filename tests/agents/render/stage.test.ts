@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import files, { chmod, lstat, mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { keepFile, stageFile } from '../../../src/agents/render/stage.ts'
+import { stageFile, stageRollbackCopy } from '../../../src/agents/render/stage.ts'
 import { replaceBuiltin } from '../../support/builtins.ts'
 import { NODE, ROOT } from '../../support/child.ts'
 import { quoted } from '../../support/commands.ts'
@@ -62,7 +62,7 @@ describe('a staged file', () => {
     await chmod(dest, 0o644)
     await (await stageFile({ ...rule(dest), isPrivate: true }, 'open')).replace()
     expect(await modeOf(dest)).toBe(0o644)
-    const spare = await keepFile(dest)
+    const spare = await stageRollbackCopy(dest)
     await (await stageFile({ ...rule(dest), mode: 0o600, backup: true }, 'secret')).replace()
     expect(await Promise.all([dest, `${dest}.bak`, spare.path].map(modeOf))).toEqual([0o600, 0o600, 0o600])
     await spare.replace()

@@ -2,9 +2,9 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { Agent } from '../../../src/agents/render/agent.ts'
+import { RenderAgent } from '../../../src/agents/render/agent.ts'
 import { readDirectory } from '../../../src/agents/render/directory.ts'
-import { SYSTEM_NAMES } from '../../../src/agents/render/names.ts'
+import { SYSTEM_RESOLVER } from '../../../src/agents/render/system-resolver.ts'
 import { eventually } from '../../support/eventually.ts'
 import { LogBook } from '../../support/render-rig.ts'
 import { scratchDir } from '../../support/scratch.ts'
@@ -24,15 +24,15 @@ describeOnStores('a directory of confd', (server) => {
     await client.set('/name', 'shop')
     await client.set('/svc/web/a', '1')
     const log = new LogBook()
-    const agent = new Agent({
+    const agent = new RenderAgent({
       source: client,
       load: () => readDirectory({ directory: folder, prefix: '', wait: undefined, hasCommand: false }),
       settings: {
         noop: false,
         syncOnly: false,
         keepStageFile: false,
-        surroundings: { env: {}, nowMs: Date.now, resolver: SYSTEM_NAMES, utc: true },
-        reloadPorts: { tellChild: undefined, env: {} },
+        host: { env: {}, nowMs: Date.now, resolver: SYSTEM_RESOLVER, utc: true },
+        reloadPorts: { notifyChild: undefined, env: {} },
         log,
       },
       log,

@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Debounce } from '../../../src/agents/render/debounce.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
-import { Follower } from '../../../src/agents/render/follower.ts'
+import { PathFollower } from '../../../src/agents/render/follower.ts'
 import { readLanes } from '../../../src/agents/rollout/archive.ts'
 import { Group } from '../../../src/agents/rollout/group.ts'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
@@ -14,7 +14,7 @@ import { startRenderRig } from '../../support/render-rig.ts'
 async function startCopy(supervisor, refresh = async () => {}, problem = () => {}) {
   const { client, log } = await startRenderRig()
   await client.set('/app/value', 'one')
-  const follower = new Follower(new DocumentSource(client, log), log)
+  const follower = new PathFollower(new DocumentSource(client, log), log)
   await follower.follow(new Set(['/app']))
   const times = { settleMs: 0, ttlSeconds: 15, wait: { minMs: 50, maxMs: 50 } }
   const group = new Group({ ...times, supervisor, client, log, group: 'web', name: 'a', share: 1, live: [] })

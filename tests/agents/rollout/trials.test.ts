@@ -69,7 +69,7 @@ test.each([
 ])('a copy that began with a trial, and restarts at %j, can go back to: %s', async (vitals, good) => {
   const files = new GoodFiles({ vitals, async start() {} }, NEVER_MS, async () => {})
   files.trust(false)
-  await files.placing(new Map([['app.conf', 'on trial']]), () => files.start())
-  await files.placing(new Map([['app.conf', 'typo']]), () => files.restart())
+  await files.trackPlacement(new Map([['app.conf', 'on trial']]), () => files.start())
+  await files.trackPlacement(new Map([['app.conf', 'typo']]), () => files.restart())
   expect(files.good.get('app.conf')).toBe(good)
 })

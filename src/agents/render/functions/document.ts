@@ -1,38 +1,41 @@
-/** The template function `document`: the keys below a path with the lists, order and types that `muster apply` was given. */
+/**
+ * The template function `document`. It returns the keys below a path with the lists, order and types of the file that `muster apply`
+ * stored.
+ */
 import { assemble } from '../../../document/assemble.ts'
 import { type DocumentNode, isCollection, isWithin, parentOf, selfAndAncestors, walk } from '../../../document/node.ts'
 import { scalarValue } from '../../../document/scalars.ts'
 import { decodeShape, isShapeKey } from '../../../document/shape.ts'
-import { type Budget, CHAR_BYTES, type Limits } from '../template/budget.ts'
+import { CHAR_BYTES, type RenderBudget, type RenderCost } from '../template/budget.ts'
 import { FunctionError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
-import { detached } from '../template/text-builder.ts'
+import { detachString } from '../template/text-builder.ts'
 import { Numeral, OrderedMap, type Value } from '../template/values.ts'
 import { cleanPath } from './glob.ts'
 import { KeyView } from './key-view.ts'
 
 export interface DocumentScope {
-  /** The `keys` of the resource. Shapes are known at them and above them. */
+  /** The `keys` of the resource. Shapes are available at and above these paths. */
   readonly followed: readonly string[]
   /** Keys with a TTL, which belong to no document. */
   expiring(): ReadonlySet<string>
 }
 
-/** What a node takes without its path: in a document, and in the index. */
-const ASSEMBLED: Limits = { steps: 20, bytes: 300 }
-const INDEXED: Limits = { steps: 10, bytes: 100 }
+/** The cost of one node, excluding its path: in a document, and in the index. */
+const ASSEMBLED_NODE_COST: RenderCost = { steps: 20, bytes: 300 }
+const INDEXED_NODE_COST: RenderCost = { steps: 10, bytes: 100 }
 
-/** Made once, so that a document costs its own keys and not all the others. */
-interface Index {
-  /** Undefined stands for a directory. */
+/** Built once, so that the cost of a document depends only on its own keys. */
+interface DocumentIndex {
+  /** An undefined value marks a directory. */
   readonly keys: KeyView<string | undefined>
-  /** By the directory that they describe. */
+  /** Keyed by the directory that each shape describes. */
   readonly shapes: KeyView<DocumentNode>
-  /** What the nearest shape says of each path. */
+  /** For each path, its node in the nearest shape. */
   readonly described: ReadonlyMap<string, DocumentNode>
 }
 
-/** The nodes behind maps and lists, so that `toJSON` and `toYAML` can spell each value as the file did. */
+/** The document nodes of maps and lists, so that `toJSON` and `toYAML` can spell each value as the file did. */
 const SOURCES = new WeakMap<object, DocumentNode>()
 
 export function sourceOf(value: Value): DocumentNode | undefined {
@@ -44,10 +47,10 @@ export function documentFunction(
   scope: DocumentScope | undefined,
   missingIsEmpty: boolean,
 ): TemplateFunction {
-  const made = new Map<string, Value>()
-  let index: Index | undefined
-  const make = (path: string, budget: Budget): Value => {
-    index ??= indexOf(values, scope?.expiring(), budget)
+  const cache = new Map<string, Value>()
+  let index: DocumentIndex | undefined
+  const make = (path: string, budget: RenderBudget): Value => {
+    index ??= buildIndex(values, scope?.expiring(), budget)
     const { shapes, described } = index
     const keys = index.keys.within(path, budget)
     budget.spend(scope?.followed.length ?? 0)
@@ -64,34 +67,34 @@ export function documentFunction(
   }
   const run: TemplateFunction['run'] = ([given], budget) => {
     const path = cleanPath(`/${String(given)}`)
-    if (!made.has(path)) made.set(detached(path), make(path, budget))
-    return made.get(path) as Value
+    if (!cache.has(path)) cache.set(detachString(path), make(path, budget))
+    return cache.get(path) as Value
   }
   return { parameters: ['string'], reads: 'closely', run }
 }
 
 /** The bytes are never freed, because documents and their index are kept for the whole run. */
-function chargeNode(path: string, { steps, bytes }: Limits, budget: Budget): void {
+function chargeNode(path: string, { steps, bytes }: RenderCost, budget: RenderBudget): void {
   budget.spend(steps)
   budget.scan(4 * path.length)
   budget.holdBytes(bytes + CHAR_BYTES * path.length)
 }
 
-/** A node for the path, for each key, and for each directory between them. @param keys In order. */
-function chargeNodes(path: string, keys: Iterable<string>, budget: Budget): void {
-  chargeNode(path, ASSEMBLED, budget)
+/** Charges one node for the path, for each key, and for each directory between them. @param keys Must be sorted. */
+function chargeNodes(path: string, keys: Iterable<string>, budget: RenderBudget): void {
+  chargeNode(path, ASSEMBLED_NODE_COST, budget)
   let before = path
   for (const key of keys) {
-    for (let at = key; !isWithin(at, before); at = parentOf(at)) chargeNode(at, ASSEMBLED, budget)
+    for (let at = key; !isWithin(at, before); at = parentOf(at)) chargeNode(at, ASSEMBLED_NODE_COST, budget)
     before = key
   }
 }
 
-function indexOf(
+function buildIndex(
   values: ReadonlyMap<string, string>,
   expiring: ReadonlySet<string> | undefined,
-  budget: Budget,
-): Index {
+  budget: RenderBudget,
+): DocumentIndex {
   const keys = new Map<string, string | undefined>()
   const shapes = new Map<string, DocumentNode>()
   for (const [key, value] of values) {
@@ -104,9 +107,9 @@ function indexOf(
   const described = new Map<string, DocumentNode>()
   for (const [directory, shape] of [...shapes].sort(([a], [b]) => b.length - a.length)) {
     for (const [key, node] of walk(shape, directory)) {
-      chargeNode(key, INDEXED, budget)
+      chargeNode(key, INDEXED_NODE_COST, budget)
       if (!described.has(key)) described.set(key, node)
-      // Templates get no directories. The shapes stand for the empty ones.
+      // Templates receive no directories, so empty ones are taken from the shapes.
       if (isCollection(node) && !values.has(key)) keys.set(key, undefined)
     }
   }

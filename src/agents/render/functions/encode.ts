@@ -1,35 +1,49 @@
-/** Values as JSON and YAML, so that a template need not quote them by hand. */
+/** The template functions `toJSON` and `toYAML`, so that a template need not quote values by hand. */
 import { stringify } from 'yaml'
 import { jsonOf } from '../../../document/json.ts'
 import { type DocumentNode, scalar } from '../../../document/node.ts'
 import { VERBATIM, Verbatim, yamlOf } from '../../../document/yaml.ts'
-import { type Budget, CHAR_BYTES, checkDepth } from '../template/budget.ts'
-import { noValue } from '../template/errors.ts'
+import { CHAR_BYTES, checkDepth, type RenderBudget } from '../template/budget.ts'
+import { noValueError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
-import { Moment } from '../template/moment.ts'
+import { GoTime } from '../template/go-time.ts'
 import { isList, isMap, MISSING, Numeral, Struct, sortedKeys, type Value } from '../template/values.ts'
 import { sourceOf } from './document.ts'
 
 const RFC_3339 = '2006-01-02T15:04:05Z07:00'
 
-/** Characters that may be written as `\u0000`. All others take two at most. */
-const ESCAPED_AT_LENGTH = /[^\t\n\r -~\xa0-\u2027\u202a-\ufefe\uff00-\ufffd\u{10000}-\u{10ffff}]|\p{Cs}/u
+/** Characters that may be written as a six-character escape. All others take at most two characters. */
+const NEEDS_LONG_ESCAPE = /[^\t\n\r -~\xa0-\u2027\u202a-\ufefe\uff00-\ufffd\u{10000}-\u{10ffff}]|\p{Cs}/u
 
-type Plain = null | boolean | bigint | number | string | Verbatim | readonly Plain[] | ReadonlyMap<string, Plain>
+type PlainValue =
+  | null
+  | boolean
+  | bigint
+  | number
+  | string
+  | Verbatim
+  | readonly PlainValue[]
+  | ReadonlyMap<string, PlainValue>
 
-interface Format {
-  readonly ofDocument: (node: DocumentNode) => string
-  readonly ofOthers: (value: Plain) => string
-  /** What its writer takes for each name and value, and for each character of them. */
+interface Encoder {
+  readonly encodeDocument: (node: DocumentNode) => string
+  readonly encodePlain: (value: PlainValue) => string
+  /** The encoder's cost for each name and value, and for each of their characters. */
   readonly itemSteps: number
   readonly itemBytes: number
   readonly charSteps: number
 }
 
-const AS_JSON: Format = { ofDocument: jsonOf, ofOthers: toJson, itemSteps: 3, itemBytes: 100, charSteps: 1 / 32 }
-const AS_YAML: Format = {
-  ofDocument: yamlOfDocument,
-  ofOthers: toYaml,
+const AS_JSON: Encoder = {
+  encodeDocument: jsonOf,
+  encodePlain: toJson,
+  itemSteps: 3,
+  itemBytes: 100,
+  charSteps: 1 / 32,
+}
+const AS_YAML: Encoder = {
+  encodeDocument: yamlOfDocument,
+  encodePlain: toYaml,
   itemSteps: 40,
   itemBytes: 300,
   charSteps: 1 / 4,
@@ -40,17 +54,17 @@ export const ENCODE_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<s
   ['toYAML', { parameters: ['any'], run: ([value = null], budget) => encode(value, AS_YAML, budget) }],
 ])
 
-function encode(value: Value, format: Format, budget: Budget): string {
-  budget.need(charge(value, 1, format, budget))
+function encode(value: Value, format: Encoder, budget: RenderBudget): string {
+  budget.checkBytes(charge(value, 1, format, budget))
   const node = sourceOf(value)
-  return node === undefined ? format.ofOthers(plain(value, format, budget)) : format.ofDocument(node)
+  return node === undefined ? format.encodePlain(toPlain(value, format, budget)) : format.encodeDocument(node)
 }
 
-/** Spends the steps beforehand, since a writer cannot be stopped. @returns the bytes that it will need at most. */
-function charge(value: Value, depth: number, format: Format, budget: Budget): number {
+/** Spends the steps in advance, since an encoder cannot be interrupted. @returns an upper bound of the bytes that it will need. */
+function charge(value: Value, depth: number, format: Encoder, budget: RenderBudget): number {
   const text = typeof value === 'string' || value instanceof Numeral ? String(value) : ''
   // Each level indents the item, and copies its text once more.
-  const chars = 2 * depth + text.length * (ESCAPED_AT_LENGTH.test(text) ? 6 : 2)
+  const chars = 2 * depth + text.length * (NEEDS_LONG_ESCAPE.test(text) ? 6 : 2)
   budget.spend(format.itemSteps + text.length * format.charSteps)
   budget.scan((chars * depth) / 2)
   let bytes = format.itemBytes + chars * CHAR_BYTES
@@ -62,21 +76,21 @@ function charge(value: Value, depth: number, format: Format, budget: Budget): nu
   return bytes
 }
 
-/** Maps get the order in which Go has them. */
-function plain(value: Value, format: Format, budget: Budget): Plain {
-  const inner = (one: Value): Plain => plain(one, format, budget)
-  if (value === MISSING) throw noValue()
+/** Map keys are sorted as in Go. */
+function toPlain(value: Value, format: Encoder, budget: RenderBudget): PlainValue {
+  const inner = (one: Value): PlainValue => toPlain(one, format, budget)
+  if (value === MISSING) throw noValueError()
   if (value instanceof Numeral) {
     budget.spend(format.itemSteps)
-    return new Verbatim(format.ofDocument(scalar('', 'number', value.text)))
+    return new Verbatim(format.encodeDocument(scalar('', 'number', value.text)))
   }
-  if (value instanceof Moment) return value.format(RFC_3339, budget)
+  if (value instanceof GoTime) return value.format(RFC_3339, budget)
   if (value instanceof Struct) return new Map([...value.fields].map(([name, field]) => [name, inner(field)]))
   if (isMap(value)) return new Map(sortedKeys(value, budget).map((name) => [name, inner(value.get(name) ?? null)]))
   return isList(value) ? value.map(inner) : value
 }
 
-function toJson(value: Plain): string {
+function toJson(value: PlainValue): string {
   if (value instanceof Verbatim) return value.text
   if (value instanceof Map)
     return `{${[...value].map(([name, inner]) => `${toJson(name)}:${toJson(inner)}`).join(',')}}`
@@ -88,8 +102,11 @@ function yamlOfDocument(node: DocumentNode): string {
   return yamlOf(node, false).trimEnd()
 }
 
-/** Quoted wherever a reader of YAML 1.1 or 1.2 would see something else than text. Without a last line feed, and so without block scalars. */
-function toYaml(value: Plain): string {
+/**
+ * Quotes every string that a YAML 1.1 or 1.2 parser would read as another type. The result has no final line feed, and therefore no block
+ * scalars.
+ */
+function toYaml(value: PlainValue): string {
   const options = { compat: 'yaml-1.1', lineWidth: 0, blockQuote: false, doubleQuotedAsJSON: true } as const
   return (
     typeof value === 'string' ? JSON.stringify(value) : stringify(value, { ...options, customTags: [VERBATIM] })

@@ -1,42 +1,42 @@
 /**
- * Go's path.Match, and the two halves of a path.
+ * Go's `path.Match`, `path.Clean`, `path.Dir` and `path.Base`.
  *
- * Owns: `*`, `?`, `[a-z]`, `[^a]` and `\` in patterns of keys; `*` stops at `/`.
+ * Patterns support `*`, `?`, `[a-z]`, `[^a]` and backslash escapes. `*` does not match a slash.
  */
 import { posix } from 'node:path'
 import { FunctionError } from '../template/errors.ts'
 import { withoutTrailing } from '../template/text-builder.ts'
 
-/** As long as a key can be. V8 cannot compile an expression of any size. */
+/** The maximum length of a key. V8 cannot compile arbitrarily large regular expressions. */
 const PATTERN_CHARS_MAX = 4096
 
-/** A pattern as a test. @throws FunctionError when it is malformed. */
-export function globTest(pattern: string): (key: string) => boolean {
+/** Compiles a pattern into a predicate. @throws FunctionError if it is malformed. */
+export function compileGlob(pattern: string): (key: string) => boolean {
   if (pattern.length > PATTERN_CHARS_MAX)
     throw new FunctionError(`the pattern is longer than ${PATTERN_CHARS_MAX} characters: write a shorter one`)
   const expression = new RegExp(`^${translate(pattern)}$`, 'su')
   return (key) => expression.test(key)
 }
 
-/** What stands before the first character with a meaning: keys that match begin so. */
+/** The text before the first special character. Every matching key starts with it. */
 export function literalPrefix(pattern: string): string {
   return /^[^*?[\\]*/.exec(pattern)?.[0] ?? ''
 }
 
 /**
- * As an expression. What stands between two stars matches where it does first, and is not tried again further on: later is never
- * better, as stars stop at slashes, and trying would take for ever on patterns with many stars.
+ * Translates a pattern into a regular expression. The text between two stars matches at its first occurrence, without backtracking. A later
+ * match is never better, since stars stop at slashes, and backtracking would take exponential time with many stars.
  */
 function translate(pattern: string): string {
-  const [head = '', ...parts] = piecesOf([...pattern])
+  const [head = '', ...parts] = splitAtStars([...pattern])
   const last = parts.pop()
   if (last === undefined) return head
   const middle = parts.filter((part) => part !== '').map((part, at) => `(?=([^/]*?${part}))\\${at + 1}`)
   return `${head}${middle.join('')}[^/]*${last}`
 }
 
-/** What stands before, between and after the stars. */
-function piecesOf(chars: readonly string[]): readonly string[] {
+/** Returns the regular expressions for the parts before, between and after the stars. */
+function splitAtStars(chars: readonly string[]): readonly string[] {
   const pieces: string[] = []
   let piece = ''
   for (let at = 0; at < chars.length; at += 1) {
@@ -51,7 +51,7 @@ function piecesOf(chars: readonly string[]): readonly string[] {
       at = end
     } else if (char === '\\') {
       at += 1
-      if (at >= chars.length) throw malformed()
+      if (at >= chars.length) throw patternError()
       piece += escapeChar(chars[at] as string)
     } else piece += escapeChar(char)
   }
@@ -66,7 +66,7 @@ function endOfClass(chars: readonly string[], from: number): number {
     if (chars[at] === ']' && !first) return at
     if (chars[at] === '\\') at += 1
   }
-  throw malformed()
+  throw patternError()
 }
 
 function classOf(chars: readonly string[]): string {
@@ -75,12 +75,12 @@ function classOf(chars: readonly string[]): string {
   let at = negated ? 1 : 0
   const one = (): string => {
     let char = chars[at]
-    if (char === '-' || char === ']') throw malformed()
+    if (char === '-' || char === ']') throw patternError()
     if (char === '\\') {
       at += 1
       char = chars[at]
     }
-    if (char === undefined) throw malformed()
+    if (char === undefined) throw patternError()
     at += 1
     return char
   }
@@ -92,19 +92,19 @@ function classOf(chars: readonly string[]): string {
     }
     at += 1
     const high = one()
-    // A range that runs backwards matches nothing, in Go.
+    // In Go, a reversed range matches nothing.
     if ((low.codePointAt(0) as number) <= (high.codePointAt(0) as number))
       ranges += `${escapeChar(low)}-${escapeChar(high)}`
   }
   return `[${negated ? '^' : ''}${ranges}]`
 }
 
-/** By number: a backslash before a character that has no meaning where it stands is an error. */
+/** Escapes by code point, because in Unicode mode a backslash before a non-special character is an error. */
 function escapeChar(char: string): string {
   return /\w/.test(char) ? char : `\\u{${(char.codePointAt(0) as number).toString(16)}}`
 }
 
-function malformed(): FunctionError {
+function patternError(): FunctionError {
   return new FunctionError('syntax error in pattern')
 }
 

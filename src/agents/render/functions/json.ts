@@ -1,30 +1,30 @@
 /**
- * `json` and `jsonArray`: from text to values.
+ * The template functions `json` and `jsonArray`, which parse text into values.
  *
- * Owns: what the text will cost, which has to be known before `JSON.parse` begins, since nothing can stop that.
+ * The cost is charged before `JSON.parse` starts, since it cannot be interrupted.
  */
 import { measureJson } from '../../../platform/json-size.ts'
-import { type Budget, CHAR_BYTES, checkDepth, ITEM_BYTES, MAP_BYTES } from '../template/budget.ts'
+import { CHAR_BYTES, checkDepth, ITEM_BYTES, MAP_BYTES, type RenderBudget } from '../template/budget.ts'
 import { FunctionError } from '../template/errors.ts'
-import { detached } from '../template/text-builder.ts'
+import { detachString } from '../template/text-builder.ts'
 import { Numeral, type Value } from '../template/values.ts'
 
-/** As in documents. Reading and printing a number takes more than linear time. */
+/** The same limit as in documents. Parsing and printing a number takes more than linear time. */
 const NUMBER_CHARS_MAX = 1000
-/** An item exists three times: as V8 parsed it, as the place of its source, and as our value. */
+/** An item exists three times: as V8's parsed value, as its source position, and as a template value. */
 const PARSED_ITEM_BYTES = 4 * ITEM_BYTES
 const PARSED_ITEM_STEPS = 8
 const CHARS_PER_STEP = 16
-/** Finds all numbers that JavaScript might print otherwise. Asking for their sources makes parsing several times slower. */
-const RESPELT_NUMBER = /[:,[]\s*-?\d{1,15}[.eE]|\d{16}|-0/
+/** Matches every number that JavaScript might print differently. Requesting the source text of numbers makes parsing several times slower. */
+const NON_CANONICAL_NUMBER = /[:,[]\s*-?\d{1,15}[.eE]|\d{16}|-0/
 
-export function parseJson(text: string, kind: 'object' | 'array', budget: Budget): Value {
+export function parseJson(text: string, kind: 'object' | 'array', budget: RenderBudget): Value {
   charge(text, budget)
   let parsed: unknown
   try {
-    parsed = JSON.parse(text, RESPELT_NUMBER.test(text) ? keepNumerals : undefined)
+    parsed = JSON.parse(text, NON_CANONICAL_NUMBER.test(text) ? keepNumerals : undefined)
   } catch (error) {
-    // The parser's own message quotes the text.
+    // The parser's own message would quote the text.
     throw error instanceof SyntaxError ? new FunctionError('the text is not valid JSON') : error
   }
   if (parsed === null) return kind === 'array' ? [] : new Map()
@@ -35,13 +35,13 @@ export function parseJson(text: string, kind: 'object' | 'array', budget: Budget
   return fromJson(parsed)
 }
 
-function charge(text: string, budget: Budget): void {
+function charge(text: string, budget: RenderBudget): void {
   budget.spend(text.length / CHARS_PER_STEP)
   const { values, maps, depth } = measureJson(text)
   checkDepth(depth)
   const items = values + 1
   budget.spend(items * PARSED_ITEM_STEPS)
-  budget.need(items * PARSED_ITEM_BYTES + maps * MAP_BYTES + text.length * CHAR_BYTES)
+  budget.checkBytes(items * PARSED_ITEM_BYTES + maps * MAP_BYTES + text.length * CHAR_BYTES)
 }
 
 function keepNumerals(_name: string, value: unknown, context?: { readonly source?: string }): unknown {
@@ -49,7 +49,7 @@ function keepNumerals(_name: string, value: unknown, context?: { readonly source
   const text = context?.source ?? String(value)
   if (text.length > NUMBER_CHARS_MAX)
     throw new FunctionError(`a number has more than ${NUMBER_CHARS_MAX} characters: store it as a string`)
-  return new Numeral(detached(text))
+  return new Numeral(detachString(text))
 }
 
 function fromJson(value: unknown): Value {

@@ -1,15 +1,15 @@
-/** Keys at one moment, which can be found by their beginning without a look at all the others. */
-import type { Budget } from '../template/budget.ts'
+/** A snapshot of keys that can be searched by prefix without scanning all of them. */
+import type { RenderBudget } from '../template/budget.ts'
 import { compareBytes, sortTexts } from '../template/values.ts'
 
-/** Of the binary search. */
+/** The cost of the binary search. */
 const SEARCH_STEPS = 10
 
 export class KeyView<T = string> {
   readonly #values: ReadonlyMap<string, T>
   #sorted: readonly string[] | undefined
 
-  /** @param values By key, each with a leading `/`, the prefix of the template taken off. */
+  /** @param values By key. Each key has a leading `/`, and has the resource's prefix removed. */
   constructor(values: ReadonlyMap<string, T>) {
     this.#values = values
   }
@@ -19,7 +19,7 @@ export class KeyView<T = string> {
   }
 
   /** Keys that begin with this text, in order. */
-  startingWith(prefix: string, budget: Budget): readonly string[] {
+  startingWith(prefix: string, budget: RenderBudget): readonly string[] {
     this.#sorted ??= sortTexts([...this.#values.keys()])
     const sorted = this.#sorted
     let low = 0
@@ -35,8 +35,8 @@ export class KeyView<T = string> {
     return sorted.slice(low, end)
   }
 
-  /** The key at a clean path and those below it, in order. */
-  within(path: string, budget: Budget): Map<string, T> {
+  /** The key at a normalized path and the keys below it, in order. */
+  within(path: string, budget: RenderBudget): Map<string, T> {
     const below = this.startingWith(path === '/' ? path : `${path}/`, budget)
     const found = new Map<string, T>()
     for (const key of this.#values.has(path) ? [path, ...below] : below) found.set(key, this.#values.get(key) as T)

@@ -1,24 +1,23 @@
 /**
- * What a template asks of the store: `get`, `getv`, `gets`, `getvs`, `exists`, `ls`, `lsdir`, as in confd, oddities included.
- *
- * Owns: the functions, and the price of each key that they look at. Leaves to others: where the view comes from.
+ * The template functions that read keys: `get`, `getv`, `gets`, `getvs`, `exists`, `ls` and `lsdir`. They behave as in confd, including its
+ * quirks, and charge the budget for each key that they examine.
  */
-import { type Budget, MAP_BYTES } from '../template/budget.ts'
+import { MAP_BYTES, type RenderBudget } from '../template/budget.ts'
 import { FunctionError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
 import { Struct, sortTexts, type Value } from '../template/values.ts'
-import { baseOf, cleanPath, dirOf, globTest, literalPrefix } from './glob.ts'
+import { baseOf, cleanPath, compileGlob, dirOf, literalPrefix } from './glob.ts'
 import type { KeyView } from './key-view.ts'
 
-/** For each character of a pattern that has to be compiled. */
+/** The cost of each character of a pattern that has to be compiled. */
 const PATTERN_CHAR_STEPS = 20
-/** For each character of a key that is cut into its names. */
-const CUT_CHAR_STEPS = 1 / 4
+/** The cost of each character of a key that is split into segments. */
+const SPLIT_CHAR_STEPS = 1 / 4
 
 /**
- * The functions on a view.
+ * Creates the functions for one view of the keys.
  *
- * @param missingIsEmpty `getv` and `get` of a key that is not there give an empty value instead of an error.
+ * @param missingIsEmpty `getv` and `get` return an empty value for a missing key, instead of failing.
  */
 export function keyFunctions(view: KeyView, missingIsEmpty: boolean): ReadonlyMap<string, TemplateFunction> {
   const mustGet = (key: string): string => {
@@ -34,7 +33,7 @@ export function keyFunctions(view: KeyView, missingIsEmpty: boolean): ReadonlyMa
       {
         parameters: ['string'],
         rest: 'string',
-        run: ([key, other]) => view.get(String(key)) ?? other ?? mustGet(String(key)),
+        run: ([key, fallback]) => view.get(String(key)) ?? fallback ?? mustGet(String(key)),
       },
     ],
     ['gets', onPath((pattern, budget) => pairs(view, matching(view, pattern, budget), budget))],
@@ -45,7 +44,7 @@ export function keyFunctions(view: KeyView, missingIsEmpty: boolean): ReadonlyMa
   ])
 }
 
-function onPath(run: (path: string, budget: Budget) => Value): TemplateFunction {
+function onPath(run: (path: string, budget: RenderBudget) => Value): TemplateFunction {
   return { parameters: ['string'], reads: 'closely', run: ([path], budget) => run(String(path), budget) }
 }
 
@@ -53,17 +52,17 @@ function pair(key: string, value: string): Struct {
   return new Struct('memkv.KVPair', { Key: key, Value: value })
 }
 
-function pairs(view: KeyView, keys: readonly string[], budget: Budget): Value {
+function pairs(view: KeyView, keys: readonly string[], budget: RenderBudget): Value {
   budget.spend(2 * keys.length)
-  budget.need(keys.length * MAP_BYTES)
+  budget.checkBytes(keys.length * MAP_BYTES)
   return keys.map((key) => pair(key, view.get(key) ?? ''))
 }
 
-function matching(view: KeyView, pattern: string, budget: Budget): readonly string[] {
+function matching(view: KeyView, pattern: string, budget: RenderBudget): readonly string[] {
   // Without its prefix, the pattern is the same for each directory of a range, and V8 compiles it once.
   const prefix = literalPrefix(pattern)
   const rest = pattern.slice(prefix.length)
-  const test = globTest(rest)
+  const test = compileGlob(rest)
   budget.spend(rest.length * PATTERN_CHAR_STEPS)
   return view.startingWith(prefix, budget).filter((key) => {
     budget.scan((key.length - prefix.length) * rest.length)
@@ -71,27 +70,27 @@ function matching(view: KeyView, pattern: string, budget: Budget): readonly stri
   })
 }
 
-/** The keys that begin so, paid for by one who cuts each into its names. */
-function keysToCut(view: KeyView, prefix: string, budget: Budget): readonly string[] {
+/** Returns the keys with this prefix, and charges for splitting each into segments. */
+function keysToSplit(view: KeyView, prefix: string, budget: RenderBudget): readonly string[] {
   const keys = view.startingWith(prefix, budget)
-  for (const key of keys) budget.spend(key.length * CUT_CHAR_STEPS)
+  for (const key of keys) budget.spend(key.length * SPLIT_CHAR_STEPS)
   return keys
 }
 
-/** Ours: the keys below a path as maps within maps, for `toJSON` and `toYAML`. */
-function tree(view: KeyView, path: string, budget: Budget): Value {
+/** A muster extension: the keys below a path as nested maps, for `toJSON` and `toYAML`. */
+function tree(view: KeyView, path: string, budget: RenderBudget): Value {
   type Branch = Map<string, Branch | string>
   const top: Branch = new Map()
   const prefix = path === '/' ? path : `${path}/`
   let branches = 0
-  for (const key of keysToCut(view, prefix, budget)) {
+  for (const key of keysToSplit(view, prefix, budget)) {
     const names = key.slice(prefix.length).split('/')
     const last = names.pop() as string
     let branch = top
     for (const name of names) {
       if (!(branch.get(name) instanceof Map)) {
         branches += 1
-        budget.need(branches * MAP_BYTES)
+        budget.checkBytes(branches * MAP_BYTES)
         branch.set(name, new Map())
       }
       branch = branch.get(name) as Branch
@@ -101,37 +100,37 @@ function tree(view: KeyView, path: string, budget: Budget): Value {
   return top
 }
 
-/** Names right below a path; of a key that has a value its own name too. */
-function list(view: KeyView, path: string, budget: Budget): Value {
-  const prefix = termsOf(path)
+/** The names directly below a path. If the path is a key with a value, its own name is included. */
+function list(view: KeyView, path: string, budget: RenderBudget): Value {
+  const prefix = segmentsOf(path)
   const names = new Set<string>()
-  for (const key of keysToCut(view, cleanPath(path), budget)) {
+  for (const key of keysToSplit(view, cleanPath(path), budget)) {
     if (key === path) names.add(baseOf(key))
-    else if (beginsWith(termsOf(dirOf(key)), prefix)) names.add(withoutPrefix(key, path).split('/')[0] ?? '')
+    else if (beginsWith(segmentsOf(dirOf(key)), prefix)) names.add(withoutPrefix(key, path).split('/')[0] ?? '')
   }
   return sortTexts([...names], budget)
 }
 
-/** Names right below a path that hold others. */
-function listDirectories(view: KeyView, path: string, budget: Budget): Value {
-  const prefix = termsOf(path)
+/** The names of the directories directly below a path. */
+function listDirectories(view: KeyView, path: string, budget: RenderBudget): Value {
+  const prefix = segmentsOf(path)
   const names = new Set<string>()
-  for (const key of keysToCut(view, path, budget)) {
-    const terms = termsOf(dirOf(key))
-    const name = terms[prefix.length]
-    if (name !== undefined && beginsWith(terms, prefix)) names.add(name)
+  for (const key of keysToSplit(view, path, budget)) {
+    const segments = segmentsOf(dirOf(key))
+    const name = segments[prefix.length]
+    if (name !== undefined && beginsWith(segments, prefix)) names.add(name)
   }
   return sortTexts([...names], budget)
 }
 
-/** As confd cuts a path, but for the root: confd finds two empty names there, and so next to nothing below it. */
-function termsOf(path: string): readonly string[] {
+/** Splits a path as confd does, except for the root. confd splits that into two empty names, and so finds almost nothing below it. */
+function segmentsOf(path: string): readonly string[] {
   const clean = cleanPath(path)
   return clean === '/' ? [''] : clean.split('/')
 }
 
-function beginsWith(terms: readonly string[], prefix: readonly string[]): boolean {
-  return prefix.every((name, at) => terms[at] === name)
+function beginsWith(segments: readonly string[], prefix: readonly string[]): boolean {
+  return prefix.every((name, at) => segments[at] === name)
 }
 
 function withoutPrefix(key: string, prefix: string): string {

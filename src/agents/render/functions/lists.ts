@@ -1,15 +1,15 @@
 /**
- * confd's functions on numbers, lists and maps, and `default`.
+ * confd's template functions for numbers, lists and maps, and `default`.
  */
-import type { Budget } from '../template/budget.ts'
+import type { RenderBudget } from '../template/budget.ts'
 import { FunctionError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
 import { isList, isNil, lengthOf, Struct, type Value } from '../template/values.ts'
 
-/** Elements of one `seq`. */
+/** The most elements that one `seq` may return. */
 const SEQ_MAX = 100_000n
 
-type Whole = (a: bigint, b: bigint) => bigint
+type IntegerOperation = (a: bigint, b: bigint) => bigint
 
 export const LIST_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
   ['atoi', { parameters: ['string'], reads: 'closely', run: ([text]) => atoi(String(text)) }],
@@ -17,8 +17,8 @@ export const LIST_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<str
   ['add', arithmetic((a, b) => a + b)],
   ['sub', arithmetic((a, b) => a - b)],
   ['mul', arithmetic((a, b) => a * b)],
-  ['div', arithmetic((a, b) => a / notZero(b))],
-  ['mod', arithmetic((a, b) => a % notZero(b))],
+  ['div', arithmetic((a, b) => a / checkDivisor(b))],
+  ['mod', arithmetic((a, b) => a % checkDivisor(b))],
   ['seq', { parameters: ['int', 'int'], run: ([first, last]) => seq(first as bigint, last as bigint) }],
   [
     'reverse',
@@ -27,36 +27,36 @@ export const LIST_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<str
   ['sortByLength', { parameters: ['strings'], run: ([list = null], budget) => byLength(list, (one) => one, budget) }],
   ['sortKVByLength', { parameters: ['any'], run: ([list = null], budget) => byLength(list, keyOf, budget) }],
   ['map', { parameters: [], rest: 'any', reads: 'parts', run: makeMap }],
-  // Not for 0, false or "", as Helm's is: those are settings too.
+  // Unlike Helm's `default`, this keeps 0, false and "", because those are valid settings.
   [
     'default',
     {
       parameters: ['any', 'any'],
       reads: 'parts',
-      run: ([other = null, value = null]) => (isNil(value) ? other : value),
+      run: ([fallback = null, value = null]) => (isNil(value) ? fallback : value),
     },
   ],
 ])
 
-function arithmetic(job: Whole): TemplateFunction {
-  return { parameters: ['int', 'int'], run: ([a, b]) => job(in64Bits(a as bigint), in64Bits(b as bigint)) }
+function arithmetic(operation: IntegerOperation): TemplateFunction {
+  return { parameters: ['int', 'int'], run: ([a, b]) => operation(checkInt64(a as bigint), checkInt64(b as bigint)) }
 }
 
-/** Go wraps around. Our results are exact, so the bound on operands is what keeps them from growing without end. */
-function in64Bits(whole: bigint): bigint {
+/** Go wraps around on overflow. Our results are exact, so this limit on operands keeps them from growing without bound. */
+function checkInt64(whole: bigint): bigint {
   if (BigInt.asIntN(64, whole) !== whole) throw new FunctionError('the number does not fit into 64 bits')
   return whole
 }
 
-function notZero(number: bigint): bigint {
+function checkDivisor(number: bigint): bigint {
   if (number === 0n) throw new FunctionError('runtime error: integer divide by zero')
   return number
 }
 
 function atoi(text: string): bigint {
   if (!/^[+-]?\d+$/.test(text)) throw new FunctionError('the text is not a whole number')
-  // Reading millions of digits exactly would take seconds, only to refuse them.
-  return in64Bits(Number.isFinite(Number(text)) ? BigInt(text.replace(/^\+/, '')) : 2n ** 64n)
+  // Parsing millions of digits as a BigInt would take seconds, only to reject them.
+  return checkInt64(Number.isFinite(Number(text)) ? BigInt(text.replace(/^\+/, '')) : 2n ** 64n)
 }
 
 function parseBool(text: string): boolean {
@@ -70,7 +70,7 @@ function seq(first: bigint, last: bigint): Value {
   return Array.from({ length: last < first ? 0 : Number(last - first) + 1 }, (_, at) => first + BigInt(at))
 }
 
-function byLength(list: Value, textOf: (value: Value) => Value, budget: Budget): Value {
+function byLength(list: Value, textOf: (value: Value) => Value, budget: RenderBudget): Value {
   if (!isList(list)) throw new FunctionError('expected a list')
   budget.spend((list.length * Math.log2(list.length + 1)) / 4)
   const measured = list.map((item): { item: Value; length: number } => ({
@@ -86,7 +86,7 @@ function keyOf(value: Value): Value {
   return key
 }
 
-function makeMap(values: readonly Value[], budget: Budget): Value {
+function makeMap(values: readonly Value[], budget: RenderBudget): Value {
   if (values.length % 2 !== 0) throw new FunctionError('invalid map call')
   const map = new Map<string, Value>()
   for (let at = 0; at < values.length; at += 2) {

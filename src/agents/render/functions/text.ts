@@ -1,16 +1,16 @@
 /**
- * confd's functions on text: paths, cutting, joining, case, base64, JSON.
+ * confd's template functions for strings: paths, splitting, joining, case, base64 and JSON.
  */
-import { type Budget, CHAR_BYTES, ITEM_BYTES } from '../template/budget.ts'
+import { CHAR_BYTES, ITEM_BYTES, type RenderBudget } from '../template/budget.ts'
 import { FunctionError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
-import { detached, rewritten, TextBuilder } from '../template/text-builder.ts'
+import { detachString, TextBuilder, transformChunks } from '../template/text-builder.ts'
 import { textOfBytes } from '../template/values.ts'
 import { baseOf, dirOf } from './glob.ts'
 import { parseJson } from './json.ts'
 
-/** V8 finds text of up to this length in linear time. For more it may take the product of both lengths. */
-const SOUGHT_CHARS_MAX = 250
+/** V8 searches for a string of up to this length in linear time. For a longer one, the time may be the product of both lengths. */
+const LINEAR_SEARCH_CHARS_MAX = 250
 
 export const TEXT_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
   ['base', { parameters: ['string'], reads: 'closely', run: ([path]) => baseOf(String(path)) }],
@@ -27,8 +27,8 @@ export const TEXT_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<str
       run: ([text, from, to, count], budget) => replace(String(text), String(from), String(to), Number(count), budget),
     },
   ],
-  ['toUpper', eachChar((char) => char.toUpperCase())],
-  ['toLower', eachChar((char) => char.toLowerCase())],
+  ['toUpper', caseFunction((char) => char.toUpperCase())],
+  ['toLower', caseFunction((char) => char.toLowerCase())],
   [
     'contains',
     {
@@ -43,10 +43,10 @@ export const TEXT_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<str
   ['jsonArray', { parameters: ['string'], run: ([text], budget) => parseJson(String(text), 'array', budget) }],
 ])
 
-/** As `indexOf`, but each false start is paid for. */
-function find(text: string, part: string, from: number, budget: Budget): number {
-  if (part.length <= SOUGHT_CHARS_MAX) return text.indexOf(part, from)
-  const head = part.slice(0, SOUGHT_CHARS_MAX)
+/** Like `indexOf`, but charges the budget for each partial match. */
+function find(text: string, part: string, from: number, budget: RenderBudget): number {
+  if (part.length <= LINEAR_SEARCH_CHARS_MAX) return text.indexOf(part, from)
+  const head = part.slice(0, LINEAR_SEARCH_CHARS_MAX)
   for (let at = text.indexOf(head, from); at >= 0; at = text.indexOf(head, at + 1)) {
     budget.scan(part.length)
     if (text.slice(at, at + part.length) === part) return at
@@ -54,25 +54,25 @@ function find(text: string, part: string, from: number, budget: Budget): number 
   return -1
 }
 
-/** The end of the character that begins here. */
+/** The index after the code point that starts at `at`. */
 function afterChar(text: string, at: number): number {
   return at + ((text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1)
 }
 
-function split(text: string, by: string, budget: Budget): string[] {
+function split(text: string, by: string, budget: RenderBudget): string[] {
   const parts: string[] = []
   for (let at = 0; by === '' ? at < text.length : at <= text.length; ) {
     const found = by === '' ? afterChar(text, at) : find(text, by, at, budget)
     const end = found < 0 ? text.length : found
     budget.spend(0.5)
-    budget.need(parts.length * ITEM_BYTES + end * CHAR_BYTES)
-    parts.push(detached(text.slice(at, end)))
+    budget.checkBytes(parts.length * ITEM_BYTES + end * CHAR_BYTES)
+    parts.push(detachString(text.slice(at, end)))
     at = end + by.length
   }
   return parts
 }
 
-function join(parts: readonly string[], by: string, budget: Budget): string {
+function join(parts: readonly string[], by: string, budget: RenderBudget): string {
   const text = new TextBuilder(budget)
   parts.forEach((part, at) => {
     if (at > 0) text.add(by)
@@ -81,8 +81,8 @@ function join(parts: readonly string[], by: string, budget: Budget): string {
   return text.finish()
 }
 
-/** The first `count` places, all with a negative one; an empty text stands before each character and at the end. */
-function replace(text: string, from: string, to: string, count: number, budget: Budget): string {
+/** Replaces the first `count` occurrences, or all if `count` is negative. An empty `from` matches before each character and at the end. */
+function replace(text: string, from: string, to: string, count: number, budget: RenderBudget): string {
   const result = new TextBuilder(budget)
   let at = 0
   for (let done = 0; done !== count; done += 1) {
@@ -96,9 +96,9 @@ function replace(text: string, from: string, to: string, count: number, budget: 
   return result.finish()
 }
 
-/** Letter by letter, as Go does: where a letter would become two (German sharp s), it stays. */
-function eachChar(change: (char: string) => string): TemplateFunction {
-  const changeChunk = (chunk: string, budget: Budget): string => {
+/** Converts case letter by letter, as Go does. A letter that would become two, such as the German sharp s, is unchanged. */
+function caseFunction(change: (char: string) => string): TemplateFunction {
+  const changeChunk = (chunk: string, budget: RenderBudget): string => {
     if (!/[^\0-\x7f]/.test(chunk)) return change(chunk)
     budget.spend(chunk.length)
     return Array.from(chunk, (char) => {
@@ -108,7 +108,7 @@ function eachChar(change: (char: string) => string): TemplateFunction {
   }
   return {
     parameters: ['string'],
-    run: ([text], budget) => rewritten(String(text), budget, (chunk) => changeChunk(chunk, budget)),
+    run: ([text], budget) => transformChunks(String(text), budget, (chunk) => changeChunk(chunk, budget)),
   }
 }
 
@@ -116,16 +116,16 @@ function trimSuffix(text: string, end: string): string {
   return end !== '' && text.endsWith(end) ? text.slice(0, -end.length) : text
 }
 
-function encode(text: string, budget: Budget): string {
+function encode(text: string, budget: RenderBudget): string {
   const chars = (Buffer.byteLength(text) * 4) / 3
   budget.scan(chars)
-  budget.need(chars * CHAR_BYTES)
+  budget.checkBytes(chars * CHAR_BYTES)
   return Buffer.from(text).toString('base64')
 }
 
-function decode(text: string, budget: Budget): string {
-  const plain = rewritten(text, budget, (chunk) => chunk.replace(/[\r\n]/g, ''))
-  // Node.js would skip what does not belong there.
+function decode(text: string, budget: RenderBudget): string {
+  const plain = transformChunks(text, budget, (chunk) => chunk.replace(/[\r\n]/g, ''))
+  // Node.js would silently skip invalid characters.
   if (plain.length % 4 !== 0 || /[^A-Za-z0-9+/]/.test(plain.replace(/==?$/, '')))
     throw new FunctionError('illegal base64 data')
   return textOfBytes(Buffer.from(plain, 'base64'))

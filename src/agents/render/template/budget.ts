@@ -1,38 +1,40 @@
 /**
- * What one render may use: steps for its time, and bytes for its memory.
+ * Limits the resources of one rendering: steps for time, and bytes for memory. It also estimates the size of values.
  *
- * Owns: the bounds, and the size of values. Leaves to others: counting steps (steps), the price of a call (functions).
- *
- * Bytes are held and freed again, because a loop may well go through more data than fits at once.
+ * `steps.ts` counts the steps, and `functions.ts` charges for calls. Bytes are held and freed again, because a loop may process more data
+ * than fits at once.
  */
 import { FunctionError } from './errors.ts'
-import { Steps } from './steps.ts'
+import { StepBudget } from './steps.ts'
 import { isList, isMap, Numeral, Struct, type Value } from './values.ts'
 
-export interface Limits {
+export interface RenderCost {
   readonly steps: number
   readonly bytes: number
 }
 
-/** A step is about the work of one simple action. The bytes leave a heap of 512 MiB room for the keys, and for one copy of the longest text. */
-export const RENDER_LIMITS: Limits = { steps: 50_000_000, bytes: 192 * 1024 * 1024 }
-/** Lists and maps within each other, for all that walks them by recursion. A key has at most 256 levels. */
+/**
+ * A step is about the work of one simple action. With a heap of 512 MiB, the byte limit leaves enough for the keys, and for one copy of the
+ * longest text.
+ */
+export const RENDER_LIMITS: RenderCost = { steps: 50_000_000, bytes: 192 * 1024 * 1024 }
+/** The deepest nesting of lists and maps, for all code that walks them recursively. A key has at most 256 levels. */
 const VALUE_DEPTH_MAX = 300
 
-/** V8 needs two as soon as one character of a text is beyond Latin-1. */
+/** V8 uses two bytes per character as soon as one character of a string is beyond Latin-1. */
 export const CHAR_BYTES = 2
-/** A number or the head of a text, with its place in a list. */
+/** The size of a number or a string header, including its slot in a list. */
 export const ITEM_BYTES = 40
-/** A map or record without its entries. */
+/** The size of a map or struct without its entries. */
 export const MAP_BYTES = 200
-/** Of each item that is measured. That pays for making it, too. */
+/** The cost of measuring one item. It also covers creating the item. */
 const ITEM_STEPS = 0.25
-/** Below this, measuring a value again is cheaper than remembering it. */
-const REMEMBERED_BYTES_MIN = 2048
+/** Below this size, measuring a value again is cheaper than caching its size. */
+const CACHED_BYTES_MIN = 2048
 
-/** All its methods throw a FunctionError when it is used up. */
-export class Budget extends Steps {
-  readonly #limits: Limits
+/** All methods throw a FunctionError when the budget is exhausted. */
+export class RenderBudget extends StepBudget {
+  readonly #limits: RenderCost
   #large = new WeakMap<object, { readonly bytes: number; holders: number }>()
   #bytes = 0
 
@@ -41,13 +43,13 @@ export class Budget extends Steps {
     this.#limits = limits
   }
 
-  /** What has been spent, and what is held now. */
-  get used(): Limits {
+  /** The steps spent so far, and the bytes held now. */
+  get used(): RenderCost {
     return { steps: this.spent, bytes: this.#bytes }
   }
 
-  /** Asks for room before something is built that may be far larger than what it is made of. */
-  need(bytes: number): void {
+  /** Throws unless this many bytes are free. Call it before building a value that may be far larger than its inputs. */
+  checkBytes(bytes: number): void {
     if (this.#bytes + bytes <= this.#limits.bytes) return
     throw new FunctionError(
       `the template needs more than ${this.#limits.bytes} bytes of memory: build smaller values, or split it into several files`,
@@ -55,7 +57,7 @@ export class Budget extends Steps {
   }
 
   holdBytes(bytes: number): void {
-    this.need(bytes)
+    this.checkBytes(bytes)
     this.#bytes += bytes
   }
 
@@ -63,7 +65,7 @@ export class Budget extends Steps {
     this.#bytes -= bytes
   }
 
-  /** Counts a value until it is freed. A large list or map counts once, however many hold it. */
+  /** Counts a value until it is freed. A large list or map counts once, however many references hold it. */
   hold(value: Value): void {
     this.holdBytes(this.#changeHolders(value, 1))
   }
@@ -72,23 +74,23 @@ export class Budget extends Steps {
     this.freeBytes(this.#changeHolders(value, -1))
   }
 
-  /** The template begins again, with the steps that are left. */
+  /** Call this before the template runs again. Spent steps are not refunded. */
   freeAll(): void {
     this.#bytes = 0
     this.#large = new WeakMap()
   }
 
-  /** @returns the bytes that come or go with this holder. */
+  /** @returns the bytes to add or release for this reference. */
   #changeHolders(value: Value, change: 1 | -1): number {
     const bytes = this.sizeOf(value)
-    const large = bytes >= REMEMBERED_BYTES_MIN && typeof value === 'object' && value !== null && this.#large.get(value)
+    const large = bytes >= CACHED_BYTES_MIN && typeof value === 'object' && value !== null && this.#large.get(value)
     if (!large) return bytes
     const isShared = large.holders > 0 && large.holders + change > 0
     large.holders += change
     return isShared ? 0 : bytes
   }
 
-  /** A part that a value has twice counts twice, since it is printed twice. */
+  /** A part that occurs twice in a value counts twice, since it is printed twice. */
   sizeOf(value: Value): number {
     if (typeof value === 'string') return ITEM_BYTES + CHAR_BYTES * value.length
     if (typeof value !== 'object' || value === null) return ITEM_BYTES
@@ -96,7 +98,7 @@ export class Budget extends Steps {
     const known = this.#large.get(value)
     if (known !== undefined) return known.bytes
     const bytes = this.#measure(value instanceof Struct ? value.fields : value)
-    if (bytes >= REMEMBERED_BYTES_MIN) this.#large.set(value, { bytes, holders: 0 })
+    if (bytes >= CACHED_BYTES_MIN) this.#large.set(value, { bytes, holders: 0 })
     return bytes
   }
 
@@ -114,7 +116,7 @@ export class Budget extends Steps {
   }
 }
 
-/** @throws FunctionError where the stack might not last. */
+/** @throws FunctionError if the nesting could overflow the stack. */
 export function checkDepth(depth: number): void {
   if (depth > VALUE_DEPTH_MAX)
     throw new FunctionError(`lists and maps nest deeper than ${VALUE_DEPTH_MAX}: make the value flatter`)

@@ -1,18 +1,16 @@
 /**
- * The functions that Go's templates have without asking.
- *
- * Owns: all of them but `and` and `or`, which look at one argument at a time (evaluate).
+ * The built-in functions of Go templates. `and` and `or` short-circuit, so `pipeline.ts` evaluates them.
  */
-import type { Budget } from './budget.ts'
-import { equalsAny, order } from './compare.ts'
+import type { RenderBudget } from './budget.ts'
+import { compareValues, equalsAny } from './compare.ts'
 import { FunctionError } from './errors.ts'
 import type { TemplateFunction } from './functions.ts'
 import { entryOf } from './members.ts'
 import { sprint, sprintf, sprintln } from './printf.ts'
-import { rewritten } from './text-builder.ts'
+import { transformChunks } from './text-builder.ts'
 import { isList, isMap, isNil, isTrue, lengthOf, Numeral, textOfBytes, typeName, type Value } from './values.ts'
 
-/** `and` and `or` stand here with their parameters, so that their arguments are counted; the evaluator runs them. */
+/** `and` and `or` are defined here only so that their argument count is checked. `pipeline.ts` evaluates them. */
 const LAZY: TemplateFunction = { parameters: ['any'], rest: 'any', run: (values) => values.at(-1) ?? null }
 
 export const BUILTINS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
@@ -20,45 +18,49 @@ export const BUILTINS: ReadonlyMap<string, TemplateFunction> = new Map<string, T
   ['or', LAZY],
   ['not', { parameters: ['any'], reads: 'parts', run: ([value = null]) => !isTrue(value) }],
   ['len', { parameters: ['any'], reads: 'parts', run: ([value = null], budget) => BigInt(lengthOf(value, budget)) }],
-  ['index', { parameters: ['any'], rest: 'any', reads: 'parts', run: indexOf }],
-  ['slice', { parameters: ['any'], rest: 'any', reads: 'parts', run: sliceOf }],
+  ['index', { parameters: ['any'], rest: 'any', reads: 'parts', run: indexBuiltin }],
+  ['slice', { parameters: ['any'], rest: 'any', reads: 'parts', run: sliceBuiltin }],
   ['print', { parameters: [], rest: 'any', reads: 'parts', run: sprint }],
   ['println', { parameters: [], rest: 'any', reads: 'parts', run: sprintln }],
   ['printf', { parameters: ['string'], rest: 'any', reads: 'parts', run: sprintf }],
   ['html', escaping(escapeHtml)],
   ['js', escaping(escapeJs)],
   ['urlquery', escaping(escapeQuery)],
-  ['call', { parameters: ['any'], rest: 'any', run: callOf }],
+  ['call', { parameters: ['any'], rest: 'any', run: callBuiltin }],
   ['eq', { parameters: ['any'], rest: 'any', reads: 'parts', run: isEqual }],
   ['ne', { parameters: ['any', 'any'], reads: 'parts', run: (values, budget) => !isEqual(values, budget) }],
-  ['lt', { parameters: ['any', 'any'], run: ([a = null, b = null]) => order(a, b) < 0 }],
-  ['le', { parameters: ['any', 'any'], run: ([a = null, b = null]) => order(a, b) <= 0 }],
-  ['gt', { parameters: ['any', 'any'], run: ([a = null, b = null]) => order(a, b) > 0 }],
-  ['ge', { parameters: ['any', 'any'], run: ([a = null, b = null]) => order(a, b) >= 0 }],
+  ['lt', { parameters: ['any', 'any'], run: ([a = null, b = null]) => compareValues(a, b) < 0 }],
+  ['le', { parameters: ['any', 'any'], run: ([a = null, b = null]) => compareValues(a, b) <= 0 }],
+  ['gt', { parameters: ['any', 'any'], run: ([a = null, b = null]) => compareValues(a, b) > 0 }],
+  ['ge', { parameters: ['any', 'any'], run: ([a = null, b = null]) => compareValues(a, b) >= 0 }],
 ])
 
 function escaping(change: (text: string) => string): TemplateFunction {
-  return { parameters: [], rest: 'any', run: (values, budget) => rewritten(sprint(values, budget), budget, change) }
+  return {
+    parameters: [],
+    rest: 'any',
+    run: (values, budget) => transformChunks(sprint(values, budget), budget, change),
+  }
 }
 
-function isEqual([first = null, ...others]: readonly Value[], budget: Budget): boolean {
+function isEqual([first = null, ...others]: readonly Value[], budget: RenderBudget): boolean {
   return equalsAny(first, others, budget)
 }
 
-function callOf([value = null]: readonly Value[]): Value {
+function callBuiltin([value = null]: readonly Value[]): Value {
   throw new FunctionError(isNil(value) ? 'call of nil' : `non-function of type ${typeName(value)}`)
 }
 
-function indexOf([value = null, ...keys]: readonly Value[], budget: Budget): Value {
+function indexBuiltin([value = null, ...keys]: readonly Value[], budget: RenderBudget): Value {
   return keys.reduce((outer, key) => elementOf(outer, key, budget), value)
 }
 
-function bytesOf(text: string, budget: Budget): Buffer {
+function bytesOf(text: string, budget: RenderBudget): Buffer {
   budget.scan(text.length)
   return Buffer.from(text)
 }
 
-function elementOf(value: Value, key: Value, budget: Budget): Value {
+function elementOf(value: Value, key: Value, budget: RenderBudget): Value {
   if (isNil(value)) throw new FunctionError('index of untyped nil')
   if (isMap(value)) {
     if (typeof key !== 'string') throw new FunctionError(`value has type ${typeName(key)}; should be string`)
@@ -85,7 +87,7 @@ function indexNumber(key: Value): bigint {
   return key
 }
 
-function sliceOf([value = null, ...bounds]: readonly Value[], budget: Budget): Value {
+function sliceBuiltin([value = null, ...bounds]: readonly Value[], budget: RenderBudget): Value {
   if (isNil(value)) throw new FunctionError('slice of untyped nil')
   if (bounds.length > 3) throw new FunctionError(`too many slice indexes: ${bounds.length}`)
   if (typeof value === 'string' && bounds.length === 3) throw new FunctionError('cannot 3-index slice a string')

@@ -1,19 +1,20 @@
 /**
- * `eq`, `ne`, `lt`, `le`, `gt`, `ge`.
+ * The comparisons `eq`, `ne`, `lt`, `le`, `gt` and `ge`.
  *
- * Owns: what may be compared with what, as in Go. A numeral also compares with any number, since its author may write 2 today and 2.5 tomorrow.
+ * The rules for comparable types are Go's. In addition, a `Numeral` from the store compares with any number, since its author may write 2
+ * today and 2.5 tomorrow.
  */
-import type { Budget } from './budget.ts'
+import type { RenderBudget } from './budget.ts'
 import { FunctionError } from './errors.ts'
 import { compareBytes, isNil, Numeral, Struct, typeName, type Value } from './values.ts'
 
-/** Whether the first equals any of the others. @throws FunctionError when they cannot be compared. */
-export function equalsAny(first: Value, others: readonly Value[], budget: Budget): boolean {
+/** Whether the first value equals any of the others. @throws FunctionError if they cannot be compared. */
+export function equalsAny(first: Value, others: readonly Value[], budget: RenderBudget): boolean {
   if (others.length === 0) throw new FunctionError('missing argument for comparison')
   return others.some((other) => equals(first, other, budget))
 }
 
-function equals(a: Value, b: Value, budget: Budget): boolean {
+function equals(a: Value, b: Value, budget: RenderBudget): boolean {
   if (isNil(a) || isNil(b)) return isNil(a) && isNil(b)
   if (a instanceof Numeral || b instanceof Numeral) return numberOf(a) <= numberOf(b) && numberOf(a) >= numberOf(b)
   if (typeof a === 'object' && typeof b === 'object') {
@@ -26,13 +27,13 @@ function equals(a: Value, b: Value, budget: Budget): boolean {
   return a === b
 }
 
-/** Records are equal when their fields are; those that Go hands out by pointer only when they are one and the same. */
-function haveSameFields(a: Struct, b: Struct, budget: Budget): boolean {
+/** Structs are equal if their fields are. Structs that Go returns by pointer are equal only if they are identical. */
+function haveSameFields(a: Struct, b: Struct, budget: RenderBudget): boolean {
   return !a.pointer && [...a.fields].every(([name, value]) => equals(value, b.fields.get(name) ?? null, budget))
 }
 
-/** Negative, 0 or positive. @throws FunctionError when they have no order. */
-export function order(a: Value, b: Value): number {
+/** Returns a negative number, 0 or a positive number. @throws FunctionError if the values have no order. */
+export function compareValues(a: Value, b: Value): number {
   if (a instanceof Numeral || b instanceof Numeral) return compareNumbers(numberOf(a), numberOf(b))
   const hasNoOrder = (value: Value): boolean => isNil(value) || typeof value === 'object' || typeof value === 'boolean'
   if (hasNoOrder(a) || hasNoOrder(b)) throw new FunctionError('invalid type for comparison')

@@ -1,43 +1,43 @@
 /**
- * What is wrong with a template, or with what it was given.
+ * The errors of parsing and running a template.
  *
- * Owns: the two errors and their wording, which is Go's: name, line and construct, so that what people know how to read stays.
+ * Their messages follow Go's format, with name, line and construct, which users already know.
  */
 
-/** Characters of a construct that a message quotes. */
+/** The most characters of a construct that a message quotes. */
 const QUOTED_CHARS_MAX = 60
-/** Characters of the rest, which may name a key or a word of the template. */
+/** The most characters of the problem's description, which may include a key or a token of the template. */
 const PROBLEM_CHARS_MAX = 5000
 
-/** The text is no template. Its code is API. */
+/** The template cannot be parsed. The error code is API. */
 export class TemplateSyntaxError extends Error {
   readonly code = 'MUSTER_TEMPLATE_SYNTAX'
   readonly file: string
   readonly line: number
 
   constructor(file: string, line: number, problem: string) {
-    super(`template: ${file}:${line}: ${shortened(problem, PROBLEM_CHARS_MAX)}`)
+    super(`template: ${file}:${line}: ${truncate(problem, PROBLEM_CHARS_MAX)}`)
     this.name = 'TemplateSyntaxError'
     this.file = file
     this.line = line
   }
 }
 
-/** The template is valid, but fails with these keys. Its code is API. */
+/** The template is valid, but fails with these keys. The error code is API. */
 export class TemplateFailedError extends Error {
   readonly code = 'MUSTER_TEMPLATE_FAILED'
   readonly file: string
   readonly line: number
 
-  /** @param column In bytes of characters, from 0, as Go counts. @param construct The text that failed. */
+  /** @param place Its column is in UTF-8 bytes, from 0, as in Go. @param construct The text that failed. */
   constructor(
     place: { readonly file: string; readonly line: number; readonly column: number },
     construct: string,
     problem: string,
   ) {
-    const text = shortened(construct, QUOTED_CHARS_MAX)
+    const text = truncate(construct, QUOTED_CHARS_MAX)
     super(
-      `template: ${place.file}:${place.line}:${place.column}: at <${text}>: ${shortened(problem, PROBLEM_CHARS_MAX)}`,
+      `template: ${place.file}:${place.line}:${place.column}: at <${text}>: ${truncate(problem, PROBLEM_CHARS_MAX)}`,
     )
     this.name = 'TemplateFailedError'
     this.file = place.file
@@ -45,13 +45,13 @@ export class TemplateFailedError extends Error {
   }
 }
 
-function shortened(text: string, charsMax: number): string {
+function truncate(text: string, charsMax: number): string {
   return text.length > charsMax ? `${text.slice(0, charsMax)}...` : text
 }
 
-/** A function cannot do what it was asked; the evaluator adds where. It quotes no value, since logs and status pages show it. */
+/** A template function has failed. The evaluator adds the position. The message must quote no value, since logs and status pages show it. */
 export class FunctionError extends Error {}
 
-export function noValue(): FunctionError {
+export function noValueError(): FunctionError {
   return new FunctionError('the value is missing or null: correct its name, test it with if or with, or give a default')
 }

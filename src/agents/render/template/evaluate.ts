@@ -1,69 +1,67 @@
 /**
- * From a parsed template and its functions to text.
+ * Evaluates a parsed template: statements, loops and calls of templates. `pipeline.ts` evaluates pipelines.
  *
- * Owns: statements, loops, calls of templates. Leaves to others: pipelines (pipeline).
- *
- * It keeps a stack of its own: 200 calls with 200 nested statements each would overflow that of JavaScript.
+ * It keeps an explicit stack, because 200 calls with 200 nested statements each would overflow the JavaScript stack.
  */
-import { Budget } from './budget.ts'
+import { RenderBudget } from './budget.ts'
 import { FunctionError } from './errors.ts'
 import type { FunctionTable } from './functions.ts'
 import { entryOf } from './members.ts'
-import type { Body, Branch, ParsedTemplate, Pipeline, Span, Statement } from './nodes.ts'
+import type { Branch, ParsedTemplate, Pipeline, SourceSpan, Statement, StatementList } from './nodes.ts'
 import { PipelineRunner } from './pipeline.ts'
 import { printValue } from './print.ts'
 import { TextBuilder } from './text-builder.ts'
 import { isList, isMap, isNil, isTrue, sortedKeys, typeName, type Value } from './values.ts'
-import { Variables } from './variables.ts'
+import { TemplateVariables } from './variables.ts'
 
-/** Templates that call each other. */
+/** The deepest nesting of template calls. */
 const CALLS_MAX = 200
 const CALL_STEPS = 3
-const BEGINNING: Span = { at: 0, end: 0 }
+const BEGINNING: SourceSpan = { at: 0, end: 0 }
 
-/** Statements that are being run. */
-interface Frame {
-  /** What they belong to. */
-  readonly span: Span
-  readonly body: Body
-  /** Index of the next one. */
+/** A list of statements that is being run. */
+interface StackFrame {
+  /** The source range of the enclosing construct. */
+  readonly span: SourceSpan
+  readonly body: StatementList
+  /** The index of the next statement. */
   at: number
   dot: Value
-  /** Of a range: begins its next turn and gives the dot of that, or undefined after the last. */
-  readonly nextTurn: (() => Value | undefined) | undefined
-  /** Frees what was held for them. */
+  /** For a `range`: starts the next iteration and returns its dot, or undefined after the last. */
+  readonly nextIteration: (() => Value | undefined) | undefined
+  /** Frees the values that were held for this frame. */
   readonly leave: () => void
 }
 
 /**
  * Renders a template.
  *
- * @param dot What `.` and `$` are at first. @throws TemplateFailedError
+ * @param dot The initial value of `.` and `$`. @throws TemplateFailedError
  */
 export function renderTemplate(
   template: ParsedTemplate,
   functions: FunctionTable,
   dot: Value,
-  budget = new Budget(),
+  budget = new RenderBudget(),
 ): string {
   return new Evaluation(template, functions, budget).run(dot)
 }
 
 class Evaluation {
   readonly #template: ParsedTemplate
-  readonly #budget: Budget
-  readonly #variables: Variables
+  readonly #budget: RenderBudget
+  readonly #variables: TemplateVariables
   readonly #runner: PipelineRunner
   readonly #output: TextBuilder
-  readonly #frames: Frame[] = []
-  /** To blame for an error that names no place itself. */
+  readonly #frames: StackFrame[] = []
+  /** The position to report for an error that has none of its own. */
   #span = BEGINNING
   #calls = 0
 
-  constructor(template: ParsedTemplate, functions: FunctionTable, budget: Budget) {
+  constructor(template: ParsedTemplate, functions: FunctionTable, budget: RenderBudget) {
     this.#template = template
     this.#budget = budget
-    this.#variables = new Variables(budget)
+    this.#variables = new TemplateVariables(budget)
     this.#runner = new PipelineRunner(template, functions, this.#variables, budget)
     this.#output = new TextBuilder(budget)
   }
@@ -74,18 +72,18 @@ class Evaluation {
       for (let frame = this.#frames.at(-1); frame !== undefined; frame = this.#frames.at(-1)) this.#advance(frame)
       return this.#output.finish()
     } catch (error) {
-      throw error instanceof FunctionError ? this.#runner.failure(this.#span, error.message) : error
+      throw error instanceof FunctionError ? this.#runner.errorAt(this.#span, error.message) : error
     }
   }
 
-  #advance(frame: Frame): void {
+  #advance(frame: StackFrame): void {
     if (frame.at < frame.body.length) {
       frame.at += 1
       this.#statement(frame.body[frame.at - 1] as Statement, frame.dot)
       return
     }
     this.#span = frame.span
-    const dot = frame.nextTurn?.()
+    const dot = frame.nextIteration?.()
     if (dot === undefined) this.#leave()
     else {
       frame.dot = dot
@@ -93,9 +91,21 @@ class Evaluation {
     }
   }
 
-  /** A range is entered at its end, so that its first turn begins as all others do. */
-  #enter(body: Body, dot: Value, leave: Frame['leave'], nextTurn?: Frame['nextTurn']): void {
-    this.#frames.push({ span: this.#span, body, at: nextTurn === undefined ? 0 : body.length, dot, nextTurn, leave })
+  /** A `range` is entered at the end of its body, so that its first iteration starts like all others. */
+  #enter(
+    body: StatementList,
+    dot: Value,
+    leave: StackFrame['leave'],
+    nextIteration?: StackFrame['nextIteration'],
+  ): void {
+    this.#frames.push({
+      span: this.#span,
+      body,
+      at: nextIteration === undefined ? 0 : body.length,
+      dot,
+      nextIteration,
+      leave,
+    })
   }
 
   #leave(): void {
@@ -123,7 +133,7 @@ class Evaluation {
         break
       case 'break':
       case 'continue':
-        this.#endTurn(statement.kind)
+        this.#endIteration(statement.kind)
         break
       default:
         this.#span = statement.pipeline
@@ -132,9 +142,9 @@ class Evaluation {
   }
 
   /** The parser allows these only within a range. */
-  #endTurn(kind: 'break' | 'continue'): void {
-    const at = this.#frames.findLastIndex(({ nextTurn }) => nextTurn !== undefined)
-    const range = this.#frames[at] as Frame
+  #endIteration(kind: 'break' | 'continue'): void {
+    const at = this.#frames.findLastIndex(({ nextIteration }) => nextIteration !== undefined)
+    const range = this.#frames[at] as StackFrame
     range.at = range.body.length
     while (this.#frames.length > (kind === 'break' ? at : at + 1)) this.#leave()
   }
@@ -150,21 +160,21 @@ class Evaluation {
     const leave = (): void => {
       this.#budget.free(keys)
       this.#budget.free(value)
-      this.#variables.forget(mark)
+      this.#variables.popTo(mark)
     }
     if (!isTrue(value)) this.#enter(otherwise, dot, leave)
     else if (kind === 'range')
-      this.#enter(body, dot, leave, this.#turns(pipeline, value, keys ?? (value as readonly Value[])))
+      this.#enter(body, dot, leave, this.#iterate(pipeline, value, keys ?? (value as readonly Value[])))
     else this.#enter(body, kind === 'with' ? value : dot, leave)
   }
 
-  /** @param items Those of a list, or the keys of a map. */
-  #turns(pipeline: Pipeline, value: Value, items: readonly Value[]): Frame['nextTurn'] {
+  /** @param items The items of a list, or the keys of a map. */
+  #iterate(pipeline: Pipeline, value: Value, items: readonly Value[]): StackFrame['nextIteration'] {
     const mark = this.#variables.mark()
     const [first, second] = pipeline.targets
     let at = -1
     return () => {
-      this.#variables.forget(mark)
+      this.#variables.popTo(mark)
       at += 1
       if (at >= items.length) return undefined
       this.#budget.spend(1)
@@ -196,7 +206,7 @@ class Evaluation {
       this.#output.add(value)
       return
     }
-    // It is in memory beside its text.
+    // The value and its text are in memory at the same time.
     this.#budget.hold(value)
     this.#output.add(printValue(value, this.#budget))
     this.#budget.free(value)

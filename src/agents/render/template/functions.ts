@@ -1,36 +1,35 @@
 /**
- * What a function that templates may call looks like.
- *
- * Owns: the types of parameters, the check of arguments against them, and the price of a call. Leaves to others: the functions.
+ * The interface of template functions. This file checks arguments against parameter types, and charges the budget for each call.
  */
-import { type Budget, CHAR_BYTES } from './budget.ts'
-import { FunctionError, noValue } from './errors.ts'
-import { detached } from './text-builder.ts'
+import { CHAR_BYTES, type RenderBudget } from './budget.ts'
+import { FunctionError, noValueError } from './errors.ts'
+import { detachString } from './text-builder.ts'
 import { isList, MISSING, Numeral, typeName, type Value } from './values.ts'
 
-/** What a parameter takes. `strings` is a list of nothing but strings. */
+/** The type of a parameter. `strings` is a list that contains only strings. */
 export type ParameterType = 'any' | 'int' | 'string' | 'strings' | 'map'
 
-/** A function of a template. */
+/** A function that templates may call. */
 export interface TemplateFunction {
   readonly parameters: readonly ParameterType[]
-  /** Type of any number of further arguments. */
+  /** The type of any further arguments. */
   readonly rest?: ParameterType
   /** How many of the parameters may be left out. */
   readonly optional?: number
   /**
-   * How much of its arguments it reads, and pays for before it runs. Without this: all of them, once.
-   * `parts`: it only picks from them or hands them on, and charges for what it reads. `closely`: it takes text apart by character.
+   * How the function reads its arguments, which determines what is charged before it runs. By default it reads all of them once.
+   * `parts`: it only selects from them or passes them on, and charges for what it reads itself. `closely`: it processes text character by
+   * character.
    */
   readonly reads?: 'parts' | 'closely'
-  /** @param budget For work and memory beyond its arguments and its result. @throws FunctionError */
-  run(values: readonly Value[], budget: Budget): Value
+  /** @param budget Charge it for work and memory beyond the arguments and the result. @throws FunctionError */
+  run(values: readonly Value[], budget: RenderBudget): Value
 }
 
 export type FunctionTable = Pick<ReadonlyMap<string, TemplateFunction>, 'get'>
 
-/** For each byte of the arguments of a function that reads closely. */
-const CLOSE_READING = { steps: 1 / 8, bytes: 8 }
+/** The cost of each byte of the arguments, for a function with `reads: 'closely'`. */
+const PER_CHAR_COST = { steps: 1 / 8, bytes: 8 }
 
 const GO_NAMES: Readonly<Record<ParameterType, string>> = {
   any: 'interface {}',
@@ -40,8 +39,8 @@ const GO_NAMES: Readonly<Record<ParameterType, string>> = {
   map: 'map[string]interface {}',
 }
 
-/** Every call goes through here, and pays for its arguments and its result. @throws FunctionError */
-export function callFunction(definition: TemplateFunction, values: readonly Value[], budget: Budget): Value {
+/** Calls a function, and charges for its arguments and its result. Every call goes through here. @throws FunctionError */
+export function callFunction(definition: TemplateFunction, values: readonly Value[], budget: RenderBudget): Value {
   let bytes = 0
   let longest = 0
   for (const value of values) {
@@ -50,19 +49,19 @@ export function callFunction(definition: TemplateFunction, values: readonly Valu
   }
   budget.scan(bytes / CHAR_BYTES)
   if (definition.reads === 'closely') {
-    budget.spend(bytes * CLOSE_READING.steps)
-    budget.need(bytes * CLOSE_READING.bytes)
+    budget.spend(bytes * PER_CHAR_COST.steps)
+    budget.checkBytes(bytes * PER_CHAR_COST.bytes)
   }
   const result = definition.run(values, budget)
-  budget.need(budget.sizeOf(result))
+  budget.checkBytes(budget.sizeOf(result))
   if (typeof result !== 'string' || result.length >= longest) return result
-  // It may be a slice, which would keep more in memory than the budget counts.
+  // The result may be a slice of a longer string, which would keep more in memory than the budget counts.
   budget.scan(result.length)
-  return detached(result)
+  return detachString(result)
 }
 
-/** @throws FunctionError when there are too few or too many. */
-export function checkCount(name: string, definition: TemplateFunction, count: number): void {
+/** @throws FunctionError if there are too few or too many arguments. */
+export function checkArgumentCount(name: string, definition: TemplateFunction, count: number): void {
   const { parameters, rest, optional = 0 } = definition
   const min = parameters.length - optional
   if (count >= min && (count <= parameters.length || rest !== undefined)) return
@@ -70,12 +69,12 @@ export function checkCount(name: string, definition: TemplateFunction, count: nu
   throw new FunctionError(`wrong number of args for ${name}: want ${want} got ${count}`)
 }
 
-/** Type of the argument at this place, from 0. */
+/** The type of the argument at this position, counted from 0. */
 export function typeAt(definition: TemplateFunction, at: number): ParameterType {
   return definition.parameters[at] ?? definition.rest ?? 'any'
 }
 
-/** The value as the parameter takes it. @throws FunctionError when it does not. */
+/** Converts the value to the parameter's type. @throws FunctionError if it has another type. */
 export function checkArgument(value: Value, type: ParameterType): Value {
   switch (type) {
     case 'any':
@@ -94,7 +93,7 @@ export function checkArgument(value: Value, type: ParameterType): Value {
     case 'map':
       if (value === null || value instanceof Map) return value
   }
-  if (value === MISSING) throw noValue()
+  if (value === MISSING) throw noValueError()
   if (value === null) throw new FunctionError(`invalid value; expected ${GO_NAMES[type]}`)
   throw new FunctionError(`wrong type for value; expected ${GO_NAMES[type]}; got ${typeName(value)}`)
 }

@@ -1,11 +1,9 @@
 /**
- * From the text of a template to its words.
- *
- * Owns: delimiters, trimming, comments, the forms of strings and numbers (Go 1.19's). Leaves to others: what words mean together
- * (parser).
+ * Splits the text of a template into tokens. It handles delimiters, whitespace trimming, comments, and the string and number literals of Go
+ * 1.19.
  */
 import { TemplateSyntaxError } from './errors.ts'
-import { placeOf, type Span } from './nodes.ts'
+import { lineAndColumn, type SourceSpan } from './nodes.ts'
 import { unquote } from './quoted.ts'
 import { withoutTrailing } from './text-builder.ts'
 
@@ -28,15 +26,14 @@ export type TokenKind =
   | 'right'
   | 'end'
 
-export interface Token extends Span {
+export interface TemplateToken extends SourceSpan {
   readonly kind: TokenKind
-  /** The source, but for strings and characters: there the value; for text: after trimming. */
+  /** The source text. For a string or character literal this is the decoded value, and for text it is the text after trimming. */
   readonly text: string
-  /** Blanks stand before it. */
-  readonly spaced: boolean
+  readonly hasSpaceBefore: boolean
 }
 
-/** Each takes up to 200 bytes once it is parsed, and the agent keeps what it has parsed. */
+/** Each token takes up to 200 bytes once it is parsed, and the agent keeps parsed templates in memory. */
 const TOKENS_MAX = 500_000
 const BLANKS = ' \t\r\n'
 const NAME = /[\p{L}\p{Nd}_]+/uy
@@ -44,18 +41,18 @@ const NUMBER =
   /[+-]?(?:0[xX][0-9a-fA-F_]+|0[bB][01_]+|0[oO][0-7_]+|(?:[0-9][0-9_]*\.?[0-9_]*|\.[0-9][0-9_]*)(?:[eE][+-]?[0-9_]+)?)/y
 const NAME_CHAR = /[\p{L}\p{Nd}_]/u
 
-/** Cuts a template into words. @throws TemplateSyntaxError */
-export function lex(file: string, source: string): readonly Token[] {
+/** Splits a template into tokens. @throws TemplateSyntaxError */
+export function lex(file: string, source: string): readonly TemplateToken[] {
   return new Lexer(file, source).run()
 }
 
 class Lexer {
   readonly #file: string
   readonly #source: string
-  readonly #tokens: Token[] = []
+  readonly #tokens: TemplateToken[] = []
   #at = 0
   #depth = 0
-  /** What follows loses the blanks at its beginning. */
+  /** Leading whitespace must be trimmed from the next text. */
   #trims = false
 
   constructor(file: string, source: string) {
@@ -63,7 +60,7 @@ class Lexer {
     this.#source = source
   }
 
-  run(): readonly Token[] {
+  run(): readonly TemplateToken[] {
     const source = this.#source
     while (this.#at < source.length) {
       const open = source.indexOf('{{', this.#at)
@@ -91,7 +88,7 @@ class Lexer {
     if (text !== '') this.#push('text', at, false, text)
   }
 
-  /** Takes a comment, whose delimiters stand right beside it. */
+  /** Consumes a comment, which must be adjacent to its delimiters. Returns false if there is none. */
   #comment(open: number): boolean {
     const source = this.#source
     let at = this.#at
@@ -108,61 +105,61 @@ class Lexer {
     return true
   }
 
-  /** Takes words up to the closing delimiter. */
+  /** Consumes tokens up to the closing delimiter. */
   #action(open: number): void {
     const source = this.#source
     this.#depth = 0
     while (true) {
       const from = this.#at
       while (isBlank(source[this.#at])) this.#at += 1
-      const spaced = this.#at > from
+      const hasSpaceBefore = this.#at > from
       const at = this.#at
-      const trims = spaced && source.startsWith('-}}', at)
+      const trims = hasSpaceBefore && source.startsWith('-}}', at)
       if (trims || source.startsWith('}}', at)) {
         if (this.#depth > 0) throw this.#error(at, 'unclosed left paren')
         this.#at = at + (trims ? 3 : 2)
-        this.#push('close', at, spaced)
+        this.#push('close', at, hasSpaceBefore)
         this.#trims = trims
         return
       }
       if (at >= source.length) throw this.#error(open, 'unclosed action')
-      this.#word(at, spaced)
+      this.#word(at, hasSpaceBefore)
     }
   }
 
-  #word(at: number, spaced: boolean): void {
+  #word(at: number, hasSpaceBefore: boolean): void {
     const source = this.#source
     const char = source[at] as string
-    if (char === '"') this.#quoted(at, spaced, '"')
-    else if (char === '`') this.#raw(at, spaced)
-    else if (char === "'") this.#quoted(at, spaced, "'")
+    if (char === '"') this.#quoted(at, hasSpaceBefore, '"')
+    else if (char === '`') this.#raw(at, hasSpaceBefore)
+    else if (char === "'") this.#quoted(at, hasSpaceBefore, "'")
     else if (char === ':') {
       if (source[at + 1] !== '=') throw this.#error(at, 'expected :=')
-      this.#take('declare', at, 2, spaced)
-    } else if (char === '=') this.#take('assign', at, 1, spaced)
-    else if (char === '|') this.#take('pipe', at, 1, spaced)
-    else if (char === ',') this.#take('comma', at, 1, spaced)
+      this.#take('declare', at, 2, hasSpaceBefore)
+    } else if (char === '=') this.#take('assign', at, 1, hasSpaceBefore)
+    else if (char === '|') this.#take('pipe', at, 1, hasSpaceBefore)
+    else if (char === ',') this.#take('comma', at, 1, hasSpaceBefore)
     else if (char === '(') {
       this.#depth += 1
-      this.#take('left', at, 1, spaced)
+      this.#take('left', at, 1, hasSpaceBefore)
     } else if (char === ')') {
       this.#depth -= 1
       if (this.#depth < 0) throw this.#error(at, "unexpected right paren U+0029 ')'")
-      this.#take('right', at, 1, spaced)
+      this.#take('right', at, 1, hasSpaceBefore)
     } else if (char === '.' && !/[0-9]/.test(source[at + 1] ?? '')) {
       const name = this.#match(NAME, at + 1)
-      this.#take(name === '' ? 'dot' : 'field', at, 1 + name.length, spaced)
-      this.#endsWell(at)
+      this.#take(name === '' ? 'dot' : 'field', at, 1 + name.length, hasSpaceBefore)
+      this.#checkTerminator(at)
     } else if (char === '$') {
-      this.#take('variable', at, 1 + this.#match(NAME, at + 1).length, spaced)
-      this.#endsWell(at)
+      this.#take('variable', at, 1 + this.#match(NAME, at + 1).length, hasSpaceBefore)
+      this.#checkTerminator(at)
     } else if (/[0-9+.-]/.test(char)) {
       const number = this.#match(NUMBER, at)
       const next = source.slice(at + number.length, at + number.length + 2)
       if (number === '' || NAME_CHAR.test(next.charAt(0)) || next.startsWith('.')) {
         throw this.#error(at, `bad number syntax: ${JSON.stringify(source.slice(at, at + number.length + 1))}`)
       }
-      this.#take('number', at, number.length, spaced)
+      this.#take('number', at, number.length, hasSpaceBefore)
     } else {
       const name = this.#match(NAME, at)
       if (name === '') {
@@ -170,13 +167,13 @@ class Lexer {
         const hex = codePoint.toString(16).toUpperCase().padStart(4, '0')
         throw this.#error(at, `unexpected bad character U+${hex} '${String.fromCodePoint(codePoint)}' in command`)
       }
-      this.#take('word', at, name.length, spaced)
-      this.#endsWell(at)
+      this.#take('word', at, name.length, hasSpaceBefore)
+      this.#checkTerminator(at)
     }
   }
 
-  /** A name is followed by a blank or by what may follow a name. */
-  #endsWell(at: number): void {
+  /** A name must be followed by whitespace or a terminating character. */
+  #checkTerminator(at: number): void {
     const next = this.#source[this.#at]
     if (next === undefined || isBlank(next) || '.,|:)('.includes(next) || next === '=') return
     if (this.#source.startsWith('}}', this.#at)) return
@@ -185,28 +182,31 @@ class Lexer {
     throw this.#error(at, `bad character U+${hex} '${String.fromCodePoint(codePoint)}'`)
   }
 
-  #quoted(at: number, spaced: boolean, mark: '"' | "'"): void {
+  #quoted(at: number, hasSpaceBefore: boolean, quote: '"' | "'"): void {
     const source = this.#source
-    const what = mark === '"' ? 'unterminated quoted string' : 'unterminated character constant'
+    const what = quote === '"' ? 'unterminated quoted string' : 'unterminated character constant'
     let end = at + 1
-    while (source[end] !== mark) {
+    while (source[end] !== quote) {
       if (source[end] === '\\') end += 1
       if (end >= source.length || source[end] === '\n') throw this.#error(at, what)
       end += 1
     }
-    const value = unquote(source.slice(at + 1, end), mark)
-    if (value === undefined || (mark === "'" && [...value].length !== 1)) {
-      throw this.#error(at, `malformed ${mark === '"' ? 'string' : 'character constant'}: ${source.slice(at, end + 1)}`)
+    const value = unquote(source.slice(at + 1, end), quote)
+    if (value === undefined || (quote === "'" && [...value].length !== 1)) {
+      throw this.#error(
+        at,
+        `malformed ${quote === '"' ? 'string' : 'character constant'}: ${source.slice(at, end + 1)}`,
+      )
     }
     this.#at = end + 1
-    this.#push(mark === '"' ? 'string' : 'char', at, spaced, value)
+    this.#push(quote === '"' ? 'string' : 'char', at, hasSpaceBefore, value)
   }
 
-  #raw(at: number, spaced: boolean): void {
+  #raw(at: number, hasSpaceBefore: boolean): void {
     const end = this.#source.indexOf('`', at + 1)
     if (end < 0) throw this.#error(at, 'unterminated raw quoted string')
     this.#at = end + 1
-    this.#push('string', at, spaced, this.#source.slice(at + 1, end).replaceAll('\r', ''))
+    this.#push('string', at, hasSpaceBefore, this.#source.slice(at + 1, end).replaceAll('\r', ''))
   }
 
   #match(pattern: RegExp, at: number): string {
@@ -214,19 +214,19 @@ class Lexer {
     return pattern.exec(this.#source)?.[0] ?? ''
   }
 
-  #take(kind: TokenKind, at: number, length: number, spaced: boolean): void {
+  #take(kind: TokenKind, at: number, length: number, hasSpaceBefore: boolean): void {
     this.#at = at + length
-    this.#push(kind, at, spaced)
+    this.#push(kind, at, hasSpaceBefore)
   }
 
-  #push(kind: TokenKind, at: number, spaced: boolean, text = this.#source.slice(at, this.#at)): void {
+  #push(kind: TokenKind, at: number, hasSpaceBefore: boolean, text = this.#source.slice(at, this.#at)): void {
     if (this.#tokens.length >= TOKENS_MAX)
       throw this.#error(at, `the template has more than ${TOKENS_MAX} words and delimiters: use range, or split it`)
-    this.#tokens.push({ kind, text, at, end: this.#at, spaced })
+    this.#tokens.push({ kind, text, at, end: this.#at, hasSpaceBefore })
   }
 
   #error(at: number, problem: string): TemplateSyntaxError {
-    return new TemplateSyntaxError(this.#file, placeOf(this.#source, at).line, problem)
+    return new TemplateSyntaxError(this.#file, lineAndColumn(this.#source, at).line, problem)
   }
 }
 

@@ -1,22 +1,20 @@
 /**
- * What stands behind a dot: keys of maps, fields of records, methods of times.
- *
- * Owns: the look-up and its errors.
+ * Evaluates `.name`: a key of a map, a field of a struct, or a method of a time.
  */
-import type { Budget } from './budget.ts'
+import type { RenderBudget } from './budget.ts'
 import { FunctionError } from './errors.ts'
-import { callFunction, checkArgument, checkCount, type TemplateFunction, typeAt } from './functions.ts'
-import { Moment, PLAIN_LAYOUT } from './moment.ts'
+import { callFunction, checkArgument, checkArgumentCount, type TemplateFunction, typeAt } from './functions.ts'
+import { DEFAULT_LAYOUT, GoTime } from './go-time.ts'
 import { isList, isMap, isNil, MISSING, Struct, typeName, type Value } from './values.ts'
 
-type Method = (moment: Moment, values: readonly Value[], budget: Budget) => Value
+type Method = (moment: GoTime, values: readonly Value[], budget: RenderBudget) => Value
 
-/** Most of them work out the whole date. */
+/** The cost of a method call. Most methods compute the whole date. */
 const METHOD_STEPS = 5
 
 const METHODS: ReadonlyMap<string, Method> = new Map<string, Method>([
   ['Format', (moment, [layout], budget) => moment.format(String(layout), budget)],
-  ['String', (moment, _, budget) => moment.format(PLAIN_LAYOUT, budget)],
+  ['String', (moment, _, budget) => moment.format(DEFAULT_LAYOUT, budget)],
   ['UTC', (moment) => moment.utc()],
   ['Local', (moment) => moment.local()],
   ['Unix', (moment) => moment.unix()],
@@ -33,13 +31,13 @@ const METHODS: ReadonlyMap<string, Method> = new Map<string, Method>([
 ])
 
 /**
- * What `.name` of a value is.
+ * Evaluates `.name` on a value.
  *
- * @param values Arguments behind it; only methods take any.
- * @throws FunctionError when it has no such thing.
+ * @param values The arguments. Only methods take any.
+ * @throws FunctionError if the value has no such member.
  */
-export function memberOf(value: Value, name: string, values: readonly Value[], budget: Budget): Value {
-  if (value instanceof Moment) return methodOf(value, name, values, budget)
+export function memberOf(value: Value, name: string, values: readonly Value[], budget: RenderBudget): Value {
+  if (value instanceof GoTime) return methodOf(value, name, values, budget)
   if (isMap(value) || value instanceof Struct) {
     if (values.length > 0) throw new FunctionError(`${name} is not a method but has arguments`)
     const found = isMap(value) ? entryOf(value, name, budget) : value.fields.get(name)
@@ -50,13 +48,13 @@ export function memberOf(value: Value, name: string, values: readonly Value[], b
   throw new FunctionError(`can't evaluate field ${name} in ${type}`)
 }
 
-export function entryOf(map: ReadonlyMap<string, Value>, name: string, budget: Budget): Value {
+export function entryOf(map: ReadonlyMap<string, Value>, name: string, budget: RenderBudget): Value {
   budget.scan(name.length)
   const found = map.get(name)
   return found === undefined ? MISSING : found
 }
 
-function methodOf(moment: Moment, name: string, values: readonly Value[], budget: Budget): Value {
+function methodOf(moment: GoTime, name: string, values: readonly Value[], budget: RenderBudget): Value {
   const method = METHODS.get(name)
   if (method === undefined) throw new FunctionError(`can't evaluate field ${name} in type time.Time`)
   const definition: TemplateFunction = {
@@ -64,7 +62,7 @@ function methodOf(moment: Moment, name: string, values: readonly Value[], budget
     reads: 'closely',
     run: (checked) => method(moment, checked, budget),
   }
-  checkCount(name, definition, values.length)
+  checkArgumentCount(name, definition, values.length)
   budget.spend(METHOD_STEPS)
   const checked = values.map((value, at) => checkArgument(value, typeAt(definition, at)))
   return callFunction(definition, checked, budget)

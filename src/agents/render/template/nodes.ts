@@ -1,25 +1,25 @@
 /**
- * A parsed template: statements, pipelines, operands.
+ * The syntax tree of a template: statements, pipelines and operands.
  *
- * Owns: the shapes. `at` and `end` are offsets into the source, so that an error can quote the construct it is about.
+ * `at` and `end` are offsets into the source, so that an error can quote the construct that failed.
  */
 
-export interface Span {
+export interface SourceSpan {
   readonly at: number
   readonly end: number
 }
 
-/** What can stand as a word of a command. */
-export type Operand = Span &
+/** One operand of a command. */
+export type Operand = SourceSpan &
   (
     | { readonly kind: 'dot' }
     | { readonly kind: 'nil' }
     | { readonly kind: 'bool'; readonly value: boolean }
     | { readonly kind: 'string'; readonly value: string }
-    | NumberShape
+    | NumberLiteral
     /** `.A.B`. */
     | { readonly kind: 'field'; readonly names: readonly string[] }
-    /** `$x.A.B`; the name with its `$`. */
+    /** `$x.A.B`. The name includes its `$`. */
     | { readonly kind: 'variable'; readonly name: string; readonly names: readonly string[] }
     | { readonly kind: 'function'; readonly name: string }
     /** `(…)`. */
@@ -28,59 +28,58 @@ export type Operand = Span &
     | { readonly kind: 'chain'; readonly of: Operand; readonly names: readonly string[] }
   )
 
-/** A constant. It has no type of its own: a parameter that wants a whole number takes `2.0` too. */
-interface NumberShape {
+/** An untyped numeric constant, as in Go: an integer parameter accepts `2.0` too. */
+interface NumberLiteral {
   readonly kind: 'number'
-  /** Undefined: not whole. */
+  /** Undefined if the number is not an integer. */
   readonly whole: bigint | undefined
   readonly float: number
-  /** Written with a point or an exponent: a float where nothing else decides. */
+  /** The number has a decimal point or an exponent. It is a float unless the parameter's type requires an integer. */
   readonly looksFloat: boolean
 }
 
-export interface Command extends Span {
-  readonly words: readonly Operand[]
+export interface PipelineCommand extends SourceSpan {
+  readonly operands: readonly Operand[]
 }
 
-export interface Pipeline extends Span {
-  /** Variables on its left, with their `$`. */
+export interface Pipeline extends SourceSpan {
+  /** The variables that are declared or assigned, with their `$`. */
   readonly targets: readonly string[]
   /** `=` rather than `:=`. */
   readonly assigns: boolean
-  readonly commands: readonly Command[]
+  readonly commands: readonly PipelineCommand[]
 }
 
-/** Statements in their order. */
-export type Body = readonly Statement[]
+export type StatementList = readonly Statement[]
 
 export type Statement =
-  | (Span & { readonly kind: 'text'; readonly text: string })
+  | (SourceSpan & { readonly kind: 'text'; readonly text: string })
   | { readonly kind: 'action'; readonly pipeline: Pipeline }
   | Branch
-  | (Span & { readonly kind: 'template'; readonly name: string; readonly pipeline: Pipeline | undefined })
+  | (SourceSpan & { readonly kind: 'template'; readonly name: string; readonly pipeline: Pipeline | undefined })
   | { readonly kind: 'break' }
   | { readonly kind: 'continue' }
 
-export interface Branch extends Span {
+export interface Branch extends SourceSpan {
   readonly kind: 'if' | 'with' | 'range'
   readonly pipeline: Pipeline
-  readonly body: Body
-  /** Undefined: no `{{else}}`. */
-  readonly otherwise: Body | undefined
+  readonly body: StatementList
+  /** Undefined if there is no `{{else}}`. */
+  readonly otherwise: StatementList | undefined
 }
 
-/** Everything in one file. */
+/** The parsed contents of one file. */
 export interface ParsedTemplate {
   readonly file: string
   readonly source: string
-  /** What the file itself prints. */
-  readonly main: Body
+  /** The top-level statements. */
+  readonly main: StatementList
   /** `{{define}}` and `{{block}}`, by name. */
-  readonly defined: ReadonlyMap<string, Body>
+  readonly defined: ReadonlyMap<string, StatementList>
 }
 
 /** Line from 1, column in UTF-8 bytes from 0, as Go counts. */
-export function placeOf(source: string, at: number): { readonly line: number; readonly column: number } {
+export function lineAndColumn(source: string, at: number): { readonly line: number; readonly column: number } {
   const before = source.slice(0, at)
   const start = before.lastIndexOf('\n') + 1
   return { line: before.split('\n').length, column: Buffer.byteLength(before.slice(start)) }

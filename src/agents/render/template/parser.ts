@@ -1,41 +1,41 @@
 /**
- * From words to statements: Go's text/template, version 1.19, with `{{else with}}` of later ones.
+ * Parses tokens into statements, following Go 1.19's text/template, plus the `{{else with}}` of later versions. It also tracks the scopes
+ * of variables.
  *
- * Owns: the grammar of statements, and which variables exist where. Leaves to others: words (lexer), pipelines
- * (pipeline-parser), meaning (evaluate).
+ * `pipeline-parser.ts` parses the pipelines.
  */
 import { TemplateSyntaxError } from './errors.ts'
-import { lex, type Token } from './lexer.ts'
-import type { Body, Branch, ParsedTemplate, Pipeline, Statement } from './nodes.ts'
-import { type KnownNames, PipelineParser } from './pipeline-parser.ts'
+import { lex, type TemplateToken } from './lexer.ts'
+import type { Branch, ParsedTemplate, Pipeline, Statement, StatementList } from './nodes.ts'
+import { type IsFunctionName, PipelineParser } from './pipeline-parser.ts'
 import { TokenReader } from './token-reader.ts'
 
-/** Statements within statements. */
+/** The deepest nesting of statements. */
 const DEPTH_MAX = 200
 
-/** How a list of statements ended. */
+/** The token that ended a list of statements. */
 type Ending = { readonly word: 'end' | 'end of file' } | { readonly word: 'else'; readonly at: number }
 
 /**
  * Parses one file.
  *
- * @param file Its name in messages. @param isFunction Which names may be called.
+ * @param file The template's name in error messages. @param isFunction Whether a name may be called.
  * @throws TemplateSyntaxError
  */
-export function parseTemplate(file: string, source: string, isFunction: KnownNames): ParsedTemplate {
-  return new Parser(file, source, isFunction).run()
+export function parseTemplate(file: string, source: string, isFunction: IsFunctionName): ParsedTemplate {
+  return new TemplateParser(file, source, isFunction).run()
 }
 
-class Parser {
+class TemplateParser {
   readonly #file: string
   readonly #source: string
   readonly #reader: TokenReader
   readonly #pipelines: PipelineParser
-  readonly #defined = new Map<string, Body>()
+  readonly #defined = new Map<string, StatementList>()
   #depth = 0
   #ranges = 0
 
-  constructor(file: string, source: string, isFunction: KnownNames) {
+  constructor(file: string, source: string, isFunction: IsFunctionName) {
     this.#file = file
     this.#source = source
     this.#reader = new TokenReader(file, source, lex(file, source))
@@ -48,8 +48,11 @@ class Parser {
     return { file: this.#file, source: this.#source, main: body, defined: this.#defined }
   }
 
-  /** Statements up to `{{end}}`, `{{else` or the end of the file. The word itself is taken, its closing delimiter after `else` is not. */
-  #body(place: 'top' | 'inner'): { readonly body: Body; readonly ending: Ending } {
+  /**
+   * Parses statements up to `{{end}}`, `{{else` or the end of the file. The keyword is consumed, but the closing delimiter after `else` is
+   * not.
+   */
+  #body(place: 'top' | 'inner'): { readonly body: StatementList; readonly ending: Ending } {
     const body: Statement[] = []
     while (true) {
       const token = this.#reader.next()
@@ -76,7 +79,7 @@ class Parser {
     }
   }
 
-  #statement(open: Token, place: 'top' | 'inner'): Statement | undefined {
+  #statement(open: TemplateToken, place: 'top' | 'inner'): Statement | undefined {
     const word = this.#reader.peek()
     if (word.kind === 'word') {
       switch (word.text) {
@@ -108,19 +111,19 @@ class Parser {
   }
 
   #branch(kind: Branch['kind'], at: number): Branch {
-    this.#deeper()
+    this.#enterNesting()
     const variables = this.#pipelines.mark()
     const pipeline = this.#pipelines.pipeline(kind, 'close', kind === 'range')
     if (kind === 'range') this.#ranges += 1
     const { body, ending } = this.#body('inner')
     if (kind === 'range') this.#ranges -= 1
     const otherwise = ending.word === 'else' ? this.#otherwise(kind, ending.at) : undefined
-    this.#pipelines.forget(variables)
+    this.#pipelines.popTo(variables)
     this.#depth -= 1
     return { kind, pipeline, body, otherwise, at, end: this.#reader.at }
   }
 
-  #otherwise(kind: Branch['kind'], at: number): Body {
+  #otherwise(kind: Branch['kind'], at: number): StatementList {
     const word = this.#reader.peek()
     if (word.kind === 'word' && (word.text === 'if' || word.text === 'with') && kind !== 'range') {
       if (kind !== word.text) throw this.#reader.error(`unexpected {{else ${word.text}}} in {{${kind}}}`)
@@ -137,31 +140,31 @@ class Parser {
   #define(): void {
     const name = this.#reader.expect('string', 'define clause')
     this.#reader.expect('close', 'define clause')
-    this.#store(name.text)
+    this.#parseDefinition(name.text)
   }
 
   #call(at: number): Statement {
     const name = this.#reader.expect('string', 'template clause')
-    const pipeline = this.#contextOf()
+    const pipeline = this.#optionalPipeline()
     return { kind: 'template', name: name.text, pipeline, at, end: this.#reader.at }
   }
 
   #block(at: number): Statement {
     const name = this.#reader.expect('string', 'block clause')
     const pipeline = this.#pipelines.pipeline('block clause', 'close', false)
-    this.#store(name.text)
+    this.#parseDefinition(name.text)
     return { kind: 'template', name: name.text, pipeline, at, end: this.#reader.at }
   }
 
-  #contextOf(): Pipeline | undefined {
+  #optionalPipeline(): Pipeline | undefined {
     if (this.#reader.peek().kind !== 'close') return this.#pipelines.pipeline('template clause', 'close', false)
     this.#reader.next()
     return undefined
   }
 
-  /** Takes the body of a definition, which sees no variable of what stands around it. */
-  #store(name: string): void {
-    this.#deeper()
+  /** Parses and stores the body of a definition, which cannot see the surrounding variables. */
+  #parseDefinition(name: string): void {
+    this.#enterNesting()
     const ranges = this.#ranges
     this.#ranges = 0
     const outer = this.#pipelines.enter()
@@ -177,7 +180,7 @@ class Parser {
     if (before === undefined || !isBlank(body)) this.#defined.set(name, body)
   }
 
-  #deeper(): void {
+  #enterNesting(): void {
     this.#depth += 1
     if (this.#depth > DEPTH_MAX) {
       throw new TemplateSyntaxError(this.#file, this.#reader.line, `statements nest deeper than ${DEPTH_MAX}`)
@@ -185,7 +188,7 @@ class Parser {
   }
 }
 
-/** A definition that prints nothing but blanks may be replaced by another. */
-function isBlank(body: Body): boolean {
+/** A definition that prints only whitespace may be replaced by another. */
+function isBlank(body: StatementList): boolean {
   return body.every((statement) => statement.kind === 'text' && statement.text.trim() === '')
 }

@@ -1,59 +1,58 @@
 /**
- * Pipelines: variables on the left, commands with `|` between them, their words.
- *
- * Owns: the grammar within one action, and which variables are known there. Leaves to others: statements (parser).
+ * Parses the pipeline of one action: variable declarations, commands separated by `|`, and their operands. It tracks the variables in
+ * scope.
  */
-import type { Token } from './lexer.ts'
-import type { Command, Operand, Pipeline } from './nodes.ts'
-import { Scope } from './scope.ts'
+import type { TemplateToken } from './lexer.ts'
+import type { Operand, Pipeline, PipelineCommand } from './nodes.ts'
+import { VariableScope } from './scope.ts'
 import type { TokenReader } from './token-reader.ts'
 
 /** Whether a name is that of a function. */
-export type KnownNames = (name: string) => boolean
+export type IsFunctionName = (name: string) => boolean
 
-const STATEMENT_WORDS: ReadonlySet<string> = new Set([
+const KEYWORDS: ReadonlySet<string> = new Set([
   ...['block', 'break', 'continue', 'define', 'else', 'end', 'if', 'range', 'template', 'with'],
 ])
 const INT_MAX = 2n ** 63n
-/** Parentheses within parentheses. */
+/** The deepest nesting of parentheses. */
 const DEPTH_MAX = 200
 
 export class PipelineParser {
   readonly #reader: TokenReader
-  readonly #isFunction: KnownNames
+  readonly #isFunction: IsFunctionName
   #variables = newScope()
   #depth = 0
 
-  constructor(reader: TokenReader, isFunction: KnownNames) {
+  constructor(reader: TokenReader, isFunction: IsFunctionName) {
     this.#reader = reader
     this.#isFunction = isFunction
   }
 
-  /** How many variables are known; for `forget`. */
+  /** Returns the number of declared variables, to pass to `popTo` later. */
   mark(): number {
     return this.#variables.mark()
   }
 
-  forget(mark: number): void {
-    this.#variables.forget(mark)
+  popTo(mark: number): void {
+    this.#variables.popTo(mark)
   }
 
-  /** A definition begins: only `$` is known. Returns what `leave` wants. */
-  enter(): Scope<void> {
+  /** Starts the scope of a definition, in which only `$` exists. Returns the outer scope, to pass to `leave`. */
+  enter(): VariableScope<void> {
     const outer = this.#variables
     this.#variables = newScope()
     return outer
   }
 
-  leave(outer: Scope<void>): void {
+  leave(outer: VariableScope<void>): void {
     this.#variables = outer
   }
 
-  /** Takes a pipeline and what ends it. @param context For messages. @throws TemplateSyntaxError */
+  /** Consumes a pipeline and its closing token. @param context Names the construct in error messages. @throws TemplateSyntaxError */
   pipeline(context: string, end: 'close' | 'right', isRange: boolean): Pipeline {
     const { at } = this.#reader.peek()
     const { targets, assigns } = this.#targets(context, isRange)
-    const commands: Command[] = []
+    const commands: PipelineCommand[] = []
     while (true) {
       const token = this.#reader.peek()
       if (token.kind === end) {
@@ -63,8 +62,8 @@ export class PipelineParser {
       commands.push(this.#command(context, end))
     }
     if (commands.length === 0) throw this.#reader.error(`missing value for ${context}`)
-    commands.slice(1).forEach(({ words }, at) => {
-      const first = words[0]
+    commands.slice(1).forEach(({ operands }, at) => {
+      const first = operands[0]
       if (first !== undefined && ['bool', 'dot', 'nil', 'number', 'string'].includes(first.kind)) {
         throw this.#reader.error(`non executable command in pipeline stage ${at + 2}`)
       }
@@ -74,29 +73,29 @@ export class PipelineParser {
 
   #targets(context: string, isRange: boolean): { readonly targets: readonly string[]; readonly assigns: boolean } {
     const first = this.#reader.peek()
-    const sign = this.#reader.peek(1)
+    const operator = this.#reader.peek(1)
     if (first.kind !== 'variable') return { targets: [], assigns: false }
-    if (sign.kind === 'comma') {
+    if (operator.kind === 'comma') {
       this.#reader.next()
       this.#reader.next()
       if (!isRange) throw this.#reader.error(`too many declarations in ${context}`)
       const second = this.#reader.expect('variable', context)
-      const declares = this.#sign(context)
+      const declares = this.#isDeclaration(context)
       return { targets: this.#declare([first, second], declares), assigns: !declares }
     }
-    if (sign.kind !== 'declare' && sign.kind !== 'assign') return { targets: [], assigns: false }
+    if (operator.kind !== 'declare' && operator.kind !== 'assign') return { targets: [], assigns: false }
     this.#reader.next()
-    const declares = this.#sign(context)
+    const declares = this.#isDeclaration(context)
     return { targets: this.#declare([first], declares), assigns: !declares }
   }
 
-  #sign(context: string): boolean {
-    const sign = this.#reader.next()
-    if (sign.kind !== 'declare' && sign.kind !== 'assign') throw this.#reader.unexpected(sign, context)
-    return sign.kind === 'declare'
+  #isDeclaration(context: string): boolean {
+    const operator = this.#reader.next()
+    if (operator.kind !== 'declare' && operator.kind !== 'assign') throw this.#reader.unexpected(operator, context)
+    return operator.kind === 'declare'
   }
 
-  #declare(tokens: readonly Token[], declares: boolean): readonly string[] {
+  #declare(tokens: readonly TemplateToken[], declares: boolean): readonly string[] {
     for (const { text } of tokens) {
       if (declares) this.#variables.declare(text)
       else if (this.#variables.find(text) === undefined) throw this.#reader.error(`undefined variable "${text}"`)
@@ -104,40 +103,40 @@ export class PipelineParser {
     return tokens.map(({ text }) => text)
   }
 
-  #command(context: string, end: 'close' | 'right'): Command {
+  #command(context: string, end: 'close' | 'right'): PipelineCommand {
     const { at } = this.#reader.peek()
-    const words: Operand[] = []
+    const operands: Operand[] = []
     while (true) {
       const operand = this.#operand()
-      if (operand !== undefined) words.push(operand)
+      if (operand !== undefined) operands.push(operand)
       const token = this.#reader.peek()
       if (token.kind === end) break
       if (token.kind === 'pipe') {
         this.#reader.next()
-        if (words.length === 0) throw this.#reader.error('empty command')
+        if (operands.length === 0) throw this.#reader.error('empty command')
         const next = this.#reader.peek()
         if (next.kind === end) throw this.#reader.error(`missing value for ${context}`)
-        return { words, at, end: token.at }
+        return { operands, at, end: token.at }
       }
       if (operand === undefined) {
         this.#reader.next()
         throw this.#reader.unexpected(token, context)
       }
-      if (!token.spaced) {
+      if (!token.hasSpaceBefore) {
         this.#reader.next()
         throw this.#reader.unexpected(token, 'operand')
       }
     }
-    if (words.length === 0) throw this.#reader.error('empty command')
-    return { words, at, end: this.#reader.at }
+    if (operands.length === 0) throw this.#reader.error('empty command')
+    return { operands, at, end: this.#reader.at }
   }
 
-  /** Undefined: what comes is no operand. */
+  /** Returns undefined if the next token does not start an operand. */
   #operand(): Operand | undefined {
     const term = this.#term()
     if (term === undefined) return undefined
     const names: string[] = []
-    while (this.#reader.peek().kind === 'field' && !this.#reader.peek().spaced) {
+    while (this.#reader.peek().kind === 'field' && !this.#reader.peek().hasSpaceBefore) {
       names.push(this.#reader.next().text.slice(1))
     }
     if (names.length === 0) return term
@@ -197,8 +196,8 @@ export class PipelineParser {
     }
   }
 
-  #word({ text, at, end }: Token): Operand | undefined {
-    if (STATEMENT_WORDS.has(text)) return undefined
+  #word({ text, at, end }: TemplateToken): Operand | undefined {
+    if (KEYWORDS.has(text)) return undefined
     this.#reader.next()
     if (text === 'true' || text === 'false') return { kind: 'bool', value: text === 'true', at, end }
     if (text === 'nil') return { kind: 'nil', at, end }
@@ -206,10 +205,10 @@ export class PipelineParser {
     return { kind: 'function', name: text, at, end }
   }
 
-  #number({ text, at, end }: Token): Operand {
+  #number({ text, at, end }: TemplateToken): Operand {
     const digits = text.replace(/^[+-]/, '')
     const minus = text.startsWith('-')
-    const whole = wholeOf(digits)
+    const whole = parseInteger(digits)
     if (whole !== undefined) {
       if (whole > INT_MAX || (whole === INT_MAX && !minus)) throw this.#reader.error('integer overflow')
       const value = minus ? -whole : whole
@@ -228,14 +227,14 @@ export class PipelineParser {
   }
 }
 
-function newScope(): Scope<void> {
-  const scope = new Scope<void>()
+function newScope(): VariableScope<void> {
+  const scope = new VariableScope<void>()
   scope.declare('$')
   return scope
 }
 
-/** A whole number in Go's bases; undefined: it is a float, or nothing. */
-function wholeOf(digits: string): bigint | undefined {
+/** Parses an integer in any of Go's bases. Returns undefined for a float or invalid text. */
+function parseInteger(digits: string): bigint | undefined {
   const plain = digits.replaceAll('_', '')
   if (/^0[0-7]+$/.test(plain)) return BigInt(`0o${plain.slice(1)}`)
   return /^(0|[1-9][0-9]*|0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO][0-7]+)$/.test(plain) ? BigInt(plain) : undefined

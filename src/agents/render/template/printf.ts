@@ -1,38 +1,36 @@
 /**
- * `printf`, `print` and `println`: Go's verbs, flags, widths and precisions.
- *
- * Owns: the grammar of a format, and which value fits which verb. Leaves to others: values as such (print).
+ * `printf`, `print` and `println`, with Go's verbs, flags, widths and precisions. `print.ts` has the default formats.
  */
-import type { Budget } from './budget.ts'
+import type { RenderBudget } from './budget.ts'
 import { FunctionError } from './errors.ts'
 import { checkArgument } from './functions.ts'
 import {
   exponentForm,
   FLOAT_STEPS,
   fixedForm,
+  formatNonFinite,
   generalForm,
-  printSingle,
+  printScalar,
   printValue,
   printWith,
-  type Single,
-  special,
+  type ScalarValue,
 } from './print.ts'
-import { escaped } from './quoted.ts'
-import { rewritten, TextBuilder } from './text-builder.ts'
+import { escapeGoString } from './quoted.ts'
+import { TextBuilder, transformChunks } from './text-builder.ts'
 import { MISSING, Numeral, typeName, type Value } from './values.ts'
 
-/** Characters that a width or a precision may ask for, as in Go. */
+/** The largest width or precision, as in Go. */
 const WIDTH_MAX = 1_000_000
 const VERB = /%([-+# 0]*)(\*|\d+)?(?:(\.)(\*|\d+)?)?([\ud800-\udbff]?[\s\S]|$)/g
 const VERB_STEPS = 2
 const COUNTED_CHARS_PER_STEP = 16
 
-interface Form {
+interface FormatSpec {
   readonly verb: string
   readonly minus: boolean
   readonly plus: boolean
   readonly sharp: boolean
-  /** Fields with their names. */
+  /** Print the names of fields (`%+v`). */
   readonly named: boolean
   readonly space: boolean
   readonly zero: boolean
@@ -40,8 +38,8 @@ interface Form {
   readonly precision: number | undefined
 }
 
-/** Go's Sprint: blanks between two neighbours of which neither is a string. */
-export function sprint(values: readonly Value[], budget: Budget): string {
+/** Go's Sprint, which adds a space between two operands if neither is a string. */
+export function sprint(values: readonly Value[], budget: RenderBudget): string {
   const text = new TextBuilder(budget)
   values.forEach((value, at) => {
     if (at > 0 && typeof value !== 'string' && typeof values[at - 1] !== 'string') text.add(' ')
@@ -51,7 +49,7 @@ export function sprint(values: readonly Value[], budget: Budget): string {
 }
 
 /** Go's Sprintln. */
-export function sprintln(values: readonly Value[], budget: Budget): string {
+export function sprintln(values: readonly Value[], budget: RenderBudget): string {
   const text = new TextBuilder(budget)
   values.forEach((value, at) => {
     if (at > 0) text.add(' ')
@@ -61,8 +59,8 @@ export function sprintln(values: readonly Value[], budget: Budget): string {
   return text.finish()
 }
 
-/** Go's Sprintf. @throws FunctionError where Go would print a complaint, such as `%!d(string=x)`, into the file. */
-export function sprintf([first, ...values]: readonly Value[], budget: Budget): string {
+/** Go's Sprintf. @throws FunctionError where Go would write an error marker, such as `%!d(string=x)`, into the file. */
+export function sprintf([first, ...values]: readonly Value[], budget: RenderBudget): string {
   const format = String(first)
   budget.scan(format.length)
   let used = 0
@@ -80,12 +78,17 @@ export function sprintf([first, ...values]: readonly Value[], budget: Budget): s
     text.add(format.slice(at, match.index))
     at = VERB.lastIndex
     const [, flags = '', widthText, point, precisionText, verb = ''] = match
-    const form = formOf(verb, flags, number(widthText), point === undefined ? undefined : (number(precisionText) ?? 0))
+    const spec = parseSpec(
+      verb,
+      flags,
+      number(widthText),
+      point === undefined ? undefined : (number(precisionText) ?? 0),
+    )
     if (verb === '') throw new FunctionError('the format ends without a verb: write %% for a percent sign')
     if (verb === '%') text.add('%')
     else {
       if (used >= values.length) throw new FunctionError('the format has more verbs than arguments')
-      text.add(formatValue(values[used] as Value, form, budget))
+      text.add(formatValue(values[used] as Value, spec, budget))
       used += 1
     }
   }
@@ -94,13 +97,13 @@ export function sprintf([first, ...values]: readonly Value[], budget: Budget): s
   return text.finish()
 }
 
-function formOf(verb: string, flags: string, width: number | undefined, precision: number | undefined): Form {
+function parseSpec(verb: string, flags: string, width: number | undefined, precision: number | undefined): FormatSpec {
   if ((precision ?? 0) < 0) throw new FunctionError('the precision is negative: give 0 or more')
   const minus = flags.includes('-') || (width ?? 0) < 0
   return {
     verb,
     minus,
-    // With %v a plus asks for the names of fields, not for signs.
+    // With %v, a plus selects field names instead of signs.
     plus: flags.includes('+') && verb !== 'v',
     named: flags.includes('+') && verb === 'v',
     sharp: flags.includes('#'),
@@ -111,64 +114,65 @@ function formOf(verb: string, flags: string, width: number | undefined, precisio
   }
 }
 
-function formatValue(value: Value, form: Form, budget: Budget): string {
-  if (form.verb !== 'T') return printWith(value, (one) => formatSingle(one, form, budget), form.named, budget)
+function formatValue(value: Value, spec: FormatSpec, budget: RenderBudget): string {
+  if (spec.verb !== 'T') return printWith(value, (one) => formatScalar(one, spec, budget), spec.named, budget)
   budget.scan(budget.sizeOf(value))
-  return formatText(typeName(value), { ...form, verb: 's', precision: undefined }, budget)
+  return formatText(typeName(value), { ...spec, verb: 's', precision: undefined }, budget)
 }
 
-function formatSingle(value: Single, form: Form, budget: Budget): string {
-  // So many characters may be counted or filled in.
-  budget.spend(1 + ((form.width ?? 0) + (form.precision ?? 0)) / COUNTED_CHARS_PER_STEP)
-  if (value instanceof Numeral) return formatNumeral(value, form, budget)
+function formatScalar(value: ScalarValue, spec: FormatSpec, budget: RenderBudget): string {
+  // Charge for the characters that may be counted or padded.
+  budget.spend(1 + ((spec.width ?? 0) + (spec.precision ?? 0)) / COUNTED_CHARS_PER_STEP)
+  if (value instanceof Numeral) return formatNumeral(value, spec, budget)
   switch (typeof value) {
     case 'bigint':
-      return formatWhole(value, form)
+      return formatInteger(value, spec)
     case 'number':
-      return formatFloat(value, form, budget)
+      return formatFloat(value, spec, budget)
     case 'boolean':
-      return form.verb === 't' || form.verb === 'v' ? pad(String(value), form) : wrong(value, form)
+      return spec.verb === 't' || spec.verb === 'v' ? pad(String(value), spec) : throwBadVerb(value, spec)
     default:
-      return formatText(printSingle(value, budget), form, budget)
+      return formatText(printScalar(value, budget), spec, budget)
   }
 }
 
-/** As it was written, unless the format asks for another form. */
-function formatNumeral({ text, value }: Numeral, form: Form, budget: Budget): string {
-  const isAsWritten = form.precision === undefined && !form.zero && !form.space && !form.sharp
-  if ('sq'.includes(form.verb) || (form.verb === 'v' && isAsWritten)) return formatText(text, form, budget)
-  if (typeof value === 'number') return formatFloat(value, form, budget)
+/** Prints a number as it was written, unless the format requires another form. */
+function formatNumeral({ text, value }: Numeral, spec: FormatSpec, budget: RenderBudget): string {
+  const isAsWritten = spec.precision === undefined && !spec.zero && !spec.space && !spec.sharp
+  if ('sq'.includes(spec.verb) || (spec.verb === 'v' && isAsWritten)) return formatText(text, spec, budget)
+  if (typeof value === 'number') return formatFloat(value, spec, budget)
   // confd's templates print JSON's whole numbers with `%.0f`, and a float would lose the digits of a large one.
-  if (form.verb === 'f' && form.precision === 0) return formatWhole(value, { ...form, verb: 'd', precision: undefined })
-  return 'gGeEfF'.includes(form.verb) ? formatFloat(Number(value), form, budget) : formatWhole(value, form)
+  if (spec.verb === 'f' && spec.precision === 0)
+    return formatInteger(value, { ...spec, verb: 'd', precision: undefined })
+  return 'gGeEfF'.includes(spec.verb) ? formatFloat(Number(value), spec, budget) : formatInteger(value, spec)
 }
 
-function formatText(text: string, form: Form, budget: Budget): string {
-  // Plain `%s` does not look at the text, so that adding to a long one does not cost its length.
-  if (form.width !== undefined || form.precision !== undefined || form.sharp) budget.scan(text.length)
-  const cut = form.precision === undefined ? text : text.slice(0, firstChars(text, form.precision).end)
-  switch (form.verb) {
+function formatText(text: string, spec: FormatSpec, budget: RenderBudget): string {
+  // A plain `%s` does not scan the text, so that appending to a long string does not cost its whole length.
+  if (spec.width !== undefined || spec.precision !== undefined || spec.sharp) budget.scan(text.length)
+  const cut = spec.precision === undefined ? text : text.slice(0, firstChars(text, spec.precision).end)
+  switch (spec.verb) {
     case 'v':
-      return pad(form.sharp ? quoted(text, budget) : cut, form)
+      return pad(spec.sharp ? quoted(text, budget) : cut, spec)
     case 's':
-      return pad(cut, form)
+      return pad(cut, spec)
     case 'q':
-      return pad(form.sharp && !text.includes('`') ? `\`${cut}\`` : quoted(cut, budget), form)
+      return pad(spec.sharp && !text.includes('`') ? `\`${cut}\`` : quoted(cut, budget), spec)
     case 'x':
     case 'X':
-      return pad(hexOf(cut, form, budget), form)
+      return pad(hexOf(cut, spec, budget), spec)
     default:
-      return wrong(text, form)
+      return throwBadVerb(text, spec)
   }
 }
 
-function quoted(text: string, budget: Budget): string {
-  return `"${rewritten(text, budget, (chunk) => escaped(chunk, '"'))}"`
+function quoted(text: string, budget: RenderBudget): string {
+  return `"${transformChunks(text, budget, (chunk) => escapeGoString(chunk, '"'))}"`
 }
 
 /** Here a precision counts bytes. */
-function hexOf(text: string, { verb, space, sharp, precision }: Form, budget: Budget): string {
-  const hex = rewritten(text, budget, (chunk) => {
+function hexOf(text: string, { verb, space, sharp, precision }: FormatSpec, budget: RenderBudget): string {
+  const hex = transformChunks(text, budget, (chunk) => {
     const digits = Buffer.from(chunk).toString('hex')
     const cased = verb === 'X' ? digits.toUpperCase() : digits
     return space ? cased.replace(/../g, ' $&') : cased
@@ -177,7 +181,7 @@ function hexOf(text: string, { verb, space, sharp, precision }: Form, budget: Bu
   return (sharp ? `0${verb}` : '') + hex.slice(space ? 1 : 0, end)
 }
 
-/** How many characters the text has, up to `most`, and where they end. */
+/** Counts the code points of the text, up to `most`, and returns the index after the last one. */
 function firstChars(text: string, most: number): { readonly count: number; readonly end: number } {
   let count = 0
   let end = 0
@@ -185,14 +189,14 @@ function firstChars(text: string, most: number): { readonly count: number; reado
   return { count, end }
 }
 
-function formatWhole(value: bigint, given: Form): string {
-  // With a precision, zeros come from that.
-  const form = { ...given, zero: given.zero && given.precision === undefined }
+function formatInteger(value: bigint, given: FormatSpec): string {
+  // If there is a precision, it determines the leading zeros, and the 0 flag is ignored.
+  const spec = { ...given, zero: given.zero && given.precision === undefined }
   const digits = (base: number, mark: string): string => {
-    const plain = (value < 0n ? -value : value).toString(base).padStart(form.precision ?? 0, '0')
-    return signed(value < 0n, `${form.sharp ? mark : ''}${plain}`, form)
+    const plain = (value < 0n ? -value : value).toString(base).padStart(spec.precision ?? 0, '0')
+    return signed(value < 0n, `${spec.sharp ? mark : ''}${plain}`, spec)
   }
-  switch (form.verb) {
+  switch (spec.verb) {
     case 'v':
     case 'd':
       return digits(10, '')
@@ -201,21 +205,21 @@ function formatWhole(value: bigint, given: Form): string {
     case 'o':
       return digits(8, '0')
     case 'O':
-      return signed(value < 0n, `0o${(value < 0n ? -value : value).toString(8)}`, form)
+      return signed(value < 0n, `0o${(value < 0n ? -value : value).toString(8)}`, spec)
     case 'x':
       return digits(16, '0x')
     case 'X':
       return digits(16, '0x').toUpperCase()
     case 'c':
-      return pad(character(value), form)
+      return pad(character(value), spec)
     case 'q':
-      return pad(`'${escaped(character(value), "'")}'`, form)
+      return pad(`'${escapeGoString(character(value), "'")}'`, spec)
     case 'U': {
       const name = `U+${value.toString(16).toUpperCase().padStart(4, '0')}`
-      return pad(form.sharp ? `${name} '${character(value)}'` : name, form)
+      return pad(spec.sharp ? `${name} '${character(value)}'` : name, spec)
     }
     default:
-      return wrong(value, form)
+      return throwBadVerb(value, spec)
   }
 }
 
@@ -224,49 +228,49 @@ function character(value: bigint): string {
   return valid ? String.fromCodePoint(Number(value)) : '\ufffd'
 }
 
-function formatFloat(value: number, form: Form, budget: Budget): string {
+function formatFloat(value: number, spec: FormatSpec, budget: RenderBudget): string {
   budget.spend(FLOAT_STEPS)
-  const text = special(value)
+  const text = formatNonFinite(value)
   if (text !== undefined) {
-    const sign = text.startsWith('+') && !form.plus ? text.slice(1) : text
-    return 'vgGeEfF'.includes(form.verb)
-      ? pad(form.verb === 'v' ? text : sign, { ...form, zero: false })
-      : wrong(value, form)
+    const sign = text.startsWith('+') && !spec.plus ? text.slice(1) : text
+    return 'vgGeEfF'.includes(spec.verb)
+      ? pad(spec.verb === 'v' ? text : sign, { ...spec, zero: false })
+      : throwBadVerb(value, spec)
   }
   const absolute = Math.abs(value)
   const minus = value < 0 || Object.is(value, -0)
-  switch (form.verb) {
+  switch (spec.verb) {
     case 'v':
     case 'g':
-      return signed(minus, generalForm(absolute, form.precision), form)
+      return signed(minus, generalForm(absolute, spec.precision), spec)
     case 'G':
-      return signed(minus, generalForm(absolute, form.precision).toUpperCase(), form)
+      return signed(minus, generalForm(absolute, spec.precision).toUpperCase(), spec)
     case 'e':
-      return signed(minus, exponentForm(absolute, Math.min(form.precision ?? 6, 100)), form)
+      return signed(minus, exponentForm(absolute, Math.min(spec.precision ?? 6, 100)), spec)
     case 'E':
-      return signed(minus, exponentForm(absolute, Math.min(form.precision ?? 6, 100)).toUpperCase(), form)
+      return signed(minus, exponentForm(absolute, Math.min(spec.precision ?? 6, 100)).toUpperCase(), spec)
     case 'f':
     case 'F':
-      return signed(minus, fixedForm(absolute, Math.min(form.precision ?? 6, 100)), form)
+      return signed(minus, fixedForm(absolute, Math.min(spec.precision ?? 6, 100)), spec)
     default:
-      return wrong(value, form)
+      return throwBadVerb(value, spec)
   }
 }
 
-function signed(minus: boolean, digits: string, form: Form): string {
-  const sign = minus ? '-' : form.plus ? '+' : form.space ? ' ' : ''
-  if (form.zero && form.width !== undefined) return sign + digits.padStart(form.width - sign.length, '0')
-  return pad(sign + digits, { ...form, zero: false })
+function signed(minus: boolean, digits: string, spec: FormatSpec): string {
+  const sign = minus ? '-' : spec.plus ? '+' : spec.space ? ' ' : ''
+  if (spec.zero && spec.width !== undefined) return sign + digits.padStart(spec.width - sign.length, '0')
+  return pad(sign + digits, { ...spec, zero: false })
 }
 
-function pad(text: string, form: Form): string {
-  const { width = 0 } = form
+function pad(text: string, spec: FormatSpec): string {
+  const { width = 0 } = spec
   const missing = width - firstChars(text, width).count
   if (missing <= 0) return text
-  if (form.minus) return text + ' '.repeat(missing)
-  return (form.zero ? '0' : ' ').repeat(missing) + text
+  if (spec.minus) return text + ' '.repeat(missing)
+  return (spec.zero ? '0' : ' ').repeat(missing) + text
 }
 
-function wrong(value: Value, { verb }: Form): never {
+function throwBadVerb(value: Value, { verb }: FormatSpec): never {
   throw new FunctionError(`%${verb} cannot print a value of type ${typeName(value)}: use %v`)
 }

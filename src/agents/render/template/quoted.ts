@@ -1,21 +1,19 @@
 /**
- * Go's quoted strings, both ways.
- *
- * Owns: escapes. Leaves to others: where a string begins and ends (lexer).
+ * Decodes and encodes the escapes in Go's quoted strings.
  */
 import { isUtf8 } from 'node:buffer'
 
-const SIMPLE: Readonly<Record<string, number>> = { a: 7, b: 8, f: 12, n: 10, r: 13, t: 9, v: 11, '\\': 92 }
+const SIMPLE_ESCAPES: Readonly<Record<string, number>> = { a: 7, b: 8, f: 12, n: 10, r: 13, t: 9, v: 11, '\\': 92 }
 const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|([0-7]{3})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([\s\S]))|[^\\]+/gy
 
 /**
- * What stands between the marks of a Go string or character; undefined when it is malformed, or when its bytes are no UTF-8: our
- * strings are text.
+ * Decodes the text between the quotes of a Go string or character literal. Returns undefined if it is malformed or not valid UTF-8, since
+ * template strings hold only text.
  */
-export function unquote(text: string, mark: '"' | "'"): string | undefined {
+export function unquote(text: string, quote: '"' | "'"): string | undefined {
   if (!text.includes('\\')) return text
-  // No escape stands for more bytes than it has.
-  const room = Buffer.alloc(Buffer.byteLength(text))
+  // No escape decodes to more bytes than its own length.
+  const buffer = Buffer.alloc(Buffer.byteLength(text))
   let length = 0
   ESCAPE.lastIndex = 0
   let at = 0
@@ -23,26 +21,26 @@ export function unquote(text: string, mark: '"' | "'"): string | undefined {
     at = ESCAPE.lastIndex
     const [whole, hex, octal, short, long, letter] = match
     const point = short ?? long
-    if (hex !== undefined) length = room.writeUInt8(Number.parseInt(hex, 16), length)
+    if (hex !== undefined) length = buffer.writeUInt8(Number.parseInt(hex, 16), length)
     else if (octal !== undefined) {
       const byte = Number.parseInt(octal, 8)
       if (byte > 255) return undefined
-      length = room.writeUInt8(byte, length)
+      length = buffer.writeUInt8(byte, length)
     } else if (point !== undefined) {
       const codePoint = Number.parseInt(point, 16)
       if (codePoint > 0x10ffff || (codePoint >= 0xd800 && codePoint < 0xe000)) return undefined
-      length += room.write(String.fromCodePoint(codePoint), length)
+      length += buffer.write(String.fromCodePoint(codePoint), length)
     } else if (letter !== undefined) {
-      const byte = letter === mark ? mark.charCodeAt(0) : SIMPLE[letter]
+      const byte = letter === quote ? quote.charCodeAt(0) : SIMPLE_ESCAPES[letter]
       if (byte === undefined) return undefined
-      length = room.writeUInt8(byte, length)
-    } else length += room.write(whole, length)
+      length = buffer.writeUInt8(byte, length)
+    } else length += buffer.write(whole, length)
   }
-  const bytes = room.subarray(0, length)
+  const bytes = buffer.subarray(0, length)
   return at === text.length && isUtf8(bytes) ? bytes.toString('utf8') : undefined
 }
 
-const NAMED: Readonly<Record<string, string>> = {
+const NAMED_ESCAPES: Readonly<Record<string, string>> = {
   '\x07': '\\a',
   '\b': '\\b',
   '\f': '\\f',
@@ -54,11 +52,11 @@ const NAMED: Readonly<Record<string, string>> = {
 }
 const ESCAPED = /["'\\]|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu
 
-/** What Go's `%q` puts between these marks. */
-export function escaped(text: string, mark: '"' | "'"): string {
+/** Escapes text as Go's `%q` does between these quotes. */
+export function escapeGoString(text: string, quote: '"' | "'"): string {
   return text.replace(ESCAPED, (char) => {
-    if (char === '"' || char === "'") return char === mark ? `\\${mark}` : char
-    const named = NAMED[char]
+    if (char === '"' || char === "'") return char === quote ? `\\${quote}` : char
+    const named = NAMED_ESCAPES[char]
     if (named !== undefined) return named
     const codePoint = char.codePointAt(0) as number
     const hex = codePoint.toString(16)

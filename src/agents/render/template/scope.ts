@@ -1,24 +1,27 @@
 /**
- * The variables that one template sees, for the parser and for a run.
+ * The variables in scope in one template, used by both the parser and the evaluator.
  *
- * Owns: that a later one hides an earlier one of its name, and finding one in constant time.
+ * A later variable shadows an earlier one of the same name. Lookups take constant time.
  */
 
-/** So many names may keep their entry without a variable. A range declares the same few in each turn, and deleting is slow. */
+/**
+ * Up to this many names keep their map entry after their variable is gone. A `range` declares the same few in each iteration, and deleting
+ * is slow.
+ */
 const IDLE_NAMES_MAX = 64
 
 export interface Variable<T> {
   readonly name: string
   value: T
-  readonly hidden: Variable<T> | undefined
+  readonly shadowed: Variable<T> | undefined
 }
 
-export class Scope<T> {
+export class VariableScope<T> {
   readonly #declared: Variable<T>[] = []
   readonly #visible = new Map<string, Variable<T> | undefined>()
 
   declare(name: string, value: T): void {
-    const variable = { name, value, hidden: this.#visible.get(name) }
+    const variable = { name, value, shadowed: this.#visible.get(name) }
     this.#declared.push(variable)
     this.#visible.set(name, variable)
   }
@@ -27,18 +30,18 @@ export class Scope<T> {
     return this.#visible.get(name)
   }
 
-  /** For `forget`. */
+  /** Returns a position to pass to `popTo` later. */
   mark(): number {
     return this.#declared.length
   }
 
-  /** Forgets those that came since the mark. */
-  forget(mark: number, onForgotten?: (value: T) => void): void {
+  /** Removes the variables declared since the mark. */
+  popTo(mark: number, onRemoved?: (value: T) => void): void {
     while (this.#declared.length > mark) {
-      const { name, value, hidden } = this.#declared.pop() as Variable<T>
-      if (hidden === undefined && this.#visible.size > IDLE_NAMES_MAX) this.#visible.delete(name)
-      else this.#visible.set(name, hidden)
-      onForgotten?.(value)
+      const { name, value, shadowed } = this.#declared.pop() as Variable<T>
+      if (shadowed === undefined && this.#visible.size > IDLE_NAMES_MAX) this.#visible.delete(name)
+      else this.#visible.set(name, shadowed)
+      onRemoved?.(value)
     }
   }
 }

@@ -1,11 +1,11 @@
-/** The time of one render, counted in steps. They are spent for good. Leaves to others: its memory (budget). */
+/** Limits the time of one rendering, counted in steps. Steps are never refunded. `budget.ts` adds the memory limit. */
 import { FunctionError } from './errors.ts'
 
-/** Characters that are copied, compared or searched in one step. */
+/** The number of characters that are copied, compared or searched in one step. */
 const CHARS_PER_STEP = 64
 
 /** Its methods throw a FunctionError when the steps are used up. */
-export class Steps {
+export class StepBudget {
   readonly #max: number
   #spent = 0
 
@@ -25,7 +25,7 @@ export class Steps {
     )
   }
 
-  /** Spends what it takes to go over so many characters once. */
+  /** Spends the cost of one pass over this many characters. */
   scan(chars: number): void {
     this.spend(chars / CHARS_PER_STEP)
   }

@@ -1,32 +1,35 @@
 /**
- * Text that is put together from pieces, within the budget.
+ * Builds strings from pieces, and charges the budget for them.
  *
- * Owns: the price of building text, and what V8 keeps behind a string: `+` only links its two sides, and a slice keeps all that it was cut from.
+ * It accounts for the memory that V8 keeps behind a string: `+` only links its two operands, and a slice retains the whole original string.
  */
-import { type Budget, CHAR_BYTES } from './budget.ts'
+import { CHAR_BYTES, type RenderBudget } from './budget.ts'
 import { FunctionError } from './errors.ts'
 
-/** Characters of the output, and of any other text. A file of more is no configuration. */
+/** The length limit for the output and any other string. No configuration file is larger. */
 const TEXT_CHARS_MAX = 64 * 1024 * 1024
-/** So many pieces are joined at once: a short one takes more memory than its characters. */
+/** Pieces are joined in batches of this size, because a short piece takes more memory than its characters. */
 const PIECES_MAX = 1024
 const PIECE_STEPS = 0.5
-/** Shorter text is always copied. */
+/** A shorter string is always copied instead of linked. */
 const LINKED_CHARS_MIN = 256
-/** V8 copies what is shorter. */
+/** V8 copies a shorter substring instead of slicing it. */
 const SLICED_CHARS_MIN = 13
-/** A text that grows is copied so often while its length doubles. That takes linear time, and keeps its links smaller than its characters. */
+/**
+ * A growing string is copied this many times while its length doubles. That takes linear time, and keeps its links smaller than its
+ * characters.
+ */
 const COPIES_PER_DOUBLING = 32
-/** Characters that `rewritten` changes between two looks at the budget. */
+/** The number of characters that `transformChunks` processes between two budget checks. */
 const CHUNK_CHARS = 16 * 1024
 
 export class TextBuilder {
-  readonly #budget: Budget
+  readonly #budget: RenderBudget
   readonly #joined: string[] = []
   #pieces: string[] = []
   #chars = 0
 
-  constructor(budget: Budget) {
+  constructor(budget: RenderBudget) {
     this.#budget = budget
   }
 
@@ -52,7 +55,7 @@ export class TextBuilder {
     const kept = pieces[at]
     this.#budget.scan(this.#chars - (kept?.length ?? 0))
     if (kept === undefined) return pieces.join('')
-    return detached(pieces.slice(0, at).join('')) + kept + detached(pieces.slice(at + 1).join(''))
+    return detachString(pieces.slice(0, at).join('')) + kept + detachString(pieces.slice(at + 1).join(''))
   }
 }
 
@@ -60,18 +63,18 @@ function sizeClass(chars: number): number {
   return Math.floor(Math.log2(chars) * COPIES_PER_DOUBLING)
 }
 
-/** The same characters, without a hold on the longer text that they may have been cut from. */
-export function detached(text: string): string {
+/** Copies a string, so that it does not retain a longer string that it may be a slice of. */
+export function detachString(text: string): string {
   return text.length < SLICED_CHARS_MIN ? text : ` ${text}`.slice(1)
 }
 
-/** Text after a change that treats each character by itself, at the price of a step for each that it adds or for four that it keeps. */
-export function rewritten(text: string, budget: Budget, change: (chunk: string) => string): string {
+/** Applies a per-character transformation in chunks. It costs one step for each character added, and one for every four characters read. */
+export function transformChunks(text: string, budget: RenderBudget, change: (chunk: string) => string): string {
   const result = new TextBuilder(budget)
   for (let from = 0; from < text.length; ) {
     const splitsPair = (text.codePointAt(from + CHUNK_CHARS - 1) ?? 0) > 0xffff
     const chunk = text.slice(from, from + CHUNK_CHARS + Number(splitsPair))
-    const changed = detached(change(chunk))
+    const changed = detachString(change(chunk))
     budget.spend(chunk.length / 4 + Math.abs(changed.length - chunk.length))
     result.add(changed)
     from += chunk.length
@@ -79,7 +82,7 @@ export function rewritten(text: string, budget: Budget, change: (chunk: string) 
   return result.finish()
 }
 
-/** Without any of these characters at its end. `/ +$/` would begin anew at each blank of a run that is not the last. */
+/** Removes any of these characters from the end. A pattern such as `/ +$/` would take quadratic time on a run of spaces in the middle. */
 export function withoutTrailing(text: string, chars: string): string {
   let end = text.length
   while (end > 0 && chars.includes(text.charAt(end - 1))) end -= 1

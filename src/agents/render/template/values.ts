@@ -1,19 +1,20 @@
 /**
- * What a template computes with: Go's values as far as templates can see them.
+ * The values of a template, modelled on Go's: their representation, type names, truthiness and length.
  *
- * Owns: their representation, names of types, truth, length. Leaves to others: printing (print), functions.
- *
- * A whole number is a `bigint` and a float a `number`, as in Go. A number from the store is a `Numeral`. Maps are never objects, so that no
- * key meets a prototype. `null` is Go's nil, and `MISSING` its "no value".
+ * An integer is a `bigint` and a float is a `number`, so they stay distinct as in Go. A number from the store is a `Numeral`. Maps are
+ * never plain objects, so that no key can reach a prototype. `null` is Go's nil, and `MISSING` is its "no value".
  */
 import { isUtf8 } from 'node:buffer'
 import { scalar } from '../../../document/node.ts'
 import { scalarValue } from '../../../document/scalars.ts'
 import { FunctionError } from './errors.ts'
-import type { Moment } from './moment.ts'
-import type { Steps } from './steps.ts'
+import type { GoTime } from './go-time.ts'
+import type { StepBudget } from './steps.ts'
 
-/** A field that does not exist. It tests like nil, but no function turns it into text: `toJSON` would write a misspelt field as `null`. */
+/**
+ * A field that does not exist. It tests like nil, but no function converts it to text. Otherwise `toJSON` would write a misspelt field as
+ * `null`.
+ */
 export const MISSING = Symbol('missing')
 
 export type Value =
@@ -26,10 +27,10 @@ export type Value =
   | readonly Value[]
   | ReadonlyMap<string, Value>
   | Struct
-  | Moment
+  | GoTime
   | Numeral
 
-/** A number of a document or of JSON. It prints as it was written, and computes by its value. */
+/** A number from a document or from JSON. It prints as it was written, and arithmetic uses its value. */
 export class Numeral {
   readonly text: string
   readonly value: bigint | number
@@ -44,11 +45,11 @@ export class Numeral {
   }
 }
 
-/** A record with fields of fixed names: a key with its value, an SRV record. */
+/** A Go struct, such as a key-value pair or an SRV record. */
 export class Struct {
   readonly typeName: string
   readonly fields: ReadonlyMap<string, Value>
-  /** Go hands it out by pointer: it prints with a `&`. */
+  /** Go returns this struct by pointer, so it prints with a `&`. */
   readonly pointer: boolean
 
   constructor(typeName: string, fields: Readonly<Record<string, Value>>, pointer = false) {
@@ -73,7 +74,7 @@ export function isMap(value: Value): value is ReadonlyMap<string, Value> {
   return value instanceof Map
 }
 
-/** As Go's `%T` says it, nearly: lists do not know what they may hold, only what they hold. */
+/** Approximates Go's `%T`. Lists have no declared element type, so it is inferred from their items. */
 export function typeName(value: Value): string {
   if (isNil(value)) return '<nil>'
   if (value instanceof Numeral) return typeName(value.value)
@@ -88,7 +89,7 @@ export function typeName(value: Value): string {
   return others.length === 0 ? `[]${of}` : '[]interface {}'
 }
 
-/** Go's `if`: false, zero, nil and what is empty are false. */
+/** Go's `if`: false, zero, nil and empty values are false. */
 export function isTrue(value: Value): boolean {
   if (isNil(value)) return false
   if (value instanceof Numeral) return isTrue(value.value)
@@ -99,8 +100,8 @@ export function isTrue(value: Value): boolean {
   return isMap(value) ? value.size > 0 : true
 }
 
-/** Go's `len`: bytes of a string. @throws FunctionError on what has no length. */
-export function lengthOf(value: Value, steps: Steps): number {
+/** Go's `len`, which counts the bytes of a string. @throws FunctionError if the value has no length. */
+export function lengthOf(value: Value, steps: StepBudget): number {
   if (typeof value === 'string') {
     steps.scan(value.length)
     return Buffer.byteLength(value)
@@ -110,19 +111,22 @@ export function lengthOf(value: Value, steps: Steps): number {
   throw new FunctionError(isNil(value) ? 'len of nil pointer' : `len of type ${typeName(value)}`)
 }
 
-/** Our strings are text. @throws FunctionError on other bytes, which decoding would replace. */
+/** Decodes UTF-8. @throws FunctionError for invalid bytes, which decoding would otherwise replace silently. */
 export function textOfBytes(bytes: Buffer): string {
   if (!isUtf8(bytes)) throw new FunctionError('the result is not valid UTF-8, and templates write only text')
   return bytes.toString('utf8')
 }
 
 /** Keys in the order in which Go ranges over and prints them. */
-export function sortedKeys(map: ReadonlyMap<string, Value>, steps: Steps): string[] {
+export function sortedKeys(map: ReadonlyMap<string, Value>, steps: StepBudget): string[] {
   return map instanceof OrderedMap ? [...map.keys()] : sortTexts([...map.keys()], steps)
 }
 
-/** Sorts in place. Each text takes part in about log n comparisons. @param steps Missing: the work is done once, whatever the template does. */
-export function sortTexts(texts: string[], steps?: Steps): string[] {
+/**
+ * Sorts in place. Each text takes part in about log n comparisons. @param steps Omit it if the work is done only once, whatever the
+ * template does.
+ */
+export function sortTexts(texts: string[], steps?: StepBudget): string[] {
   const rounds = Math.log2(texts.length + 1)
   steps?.spend((rounds * texts.length) / 2)
   steps?.scan(rounds * texts.reduce((chars, text) => chars + text.length, 0))
@@ -130,7 +134,7 @@ export function sortTexts(texts: string[], steps?: Steps): string[] {
   return texts.some((text) => HIGH_UNIT.test(text)) ? texts.sort(compareBytes) : texts.sort()
 }
 
-/** By UTF-8 bytes, as Go compares strings: UTF-16 puts characters beyond the first plane before some of it. */
+/** Compares by UTF-8 bytes, as Go does. UTF-16 order would put characters beyond the Basic Multilingual Plane before some within it. */
 export function compareBytes(a: string, b: string): number {
   // Both orders agree unless both texts have characters from the surrogates upwards.
   if (HIGH_UNIT.test(a) && HIGH_UNIT.test(b)) return Buffer.compare(Buffer.from(a), Buffer.from(b))

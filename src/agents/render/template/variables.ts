@@ -1,34 +1,33 @@
 /**
- * The variables of one run of a template.
- *
- * Owns: that the budget holds each value for as long as a variable has it. Leaves to others: which name means which variable (scope).
+ * The variables of one run of a template. Each value is held in the budget for as long as a variable refers to it. `scope.ts` resolves the
+ * names.
  */
-import { type Budget, ITEM_BYTES } from './budget.ts'
+import { ITEM_BYTES, type RenderBudget } from './budget.ts'
 import { FunctionError } from './errors.ts'
-import { Scope, type Variable } from './scope.ts'
+import { type Variable, VariableScope } from './scope.ts'
 import type { Value } from './values.ts'
 
-/** A variable without its value. */
+/** The size of a variable without its value. */
 const VARIABLE_BYTES = 2 * ITEM_BYTES
 
-export class Variables {
-  readonly #budget: Budget
-  #scope = new Scope<Value>()
+export class TemplateVariables {
+  readonly #budget: RenderBudget
+  #scope = new VariableScope<Value>()
 
-  constructor(budget: Budget) {
+  constructor(budget: RenderBudget) {
     this.#budget = budget
   }
 
-  /** A template is called: it sees only `$`. Returns what `leave` wants. */
-  enter(root: Value): Scope<Value> {
+  /** Starts the scope of a called template, in which only `$` exists. Returns the outer scope, to pass to `leave`. */
+  enter(root: Value): VariableScope<Value> {
     const outer = this.#scope
-    this.#scope = new Scope()
+    this.#scope = new VariableScope()
     this.declare('$', root)
     return outer
   }
 
-  leave(outer: Scope<Value>): void {
-    this.forget(0)
+  leave(outer: VariableScope<Value>): void {
+    this.popTo(0)
     this.#scope = outer
   }
 
@@ -36,9 +35,9 @@ export class Variables {
     return this.#scope.mark()
   }
 
-  /** Forgets the variables that came since `mark`. */
-  forget(mark: number): void {
-    this.#scope.forget(mark, this.#free)
+  /** Removes the variables declared since `mark`. */
+  popTo(mark: number): void {
+    this.#scope.popTo(mark, this.#free)
   }
 
   declare(name: string, value: Value): void {
@@ -59,7 +58,7 @@ export class Variables {
     return this.#find(name).value
   }
 
-  /** The parser has seen a declaration, but that may not have run: `{{if .}}{{$x := 1}}{{else}}{{$x}}{{end}}`. */
+  /** The parser has seen a declaration, but it may not have been executed: `{{if .}}{{$x := 1}}{{else}}{{$x}}{{end}}`. */
   #find(name: string): Variable<Value> {
     this.#budget.scan(name.length)
     const variable = this.#scope.find(name)

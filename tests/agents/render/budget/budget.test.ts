@@ -1,7 +1,7 @@
 /** A render has a budget of steps and bytes. Ordinary templates take linear time, and all others end in an ordinary error. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { Budget } from '../../../../src/agents/render/template/budget.ts'
+import { RenderBudget } from '../../../../src/agents/render/template/budget.ts'
 import { collection, scalar } from '../../../../src/document/node.ts'
 import { encodeShape, shapeKey } from '../../../../src/document/shape.ts'
 import { eventually } from '../../../support/eventually.ts'
@@ -30,7 +30,7 @@ describe('ordinary templates', () => {
     '{{range lsdir "/apps"}}{{range gets (printf "/apps/%s/*" .)}}{{.Value}},{{end}}{{end}}',
   ])('%s takes steps in proportion to the keys', async (source) => {
     const stepsFor = async (count: number): Promise<number> => {
-      const budget = new Budget()
+      const budget = new RenderBudget()
       const ports = (await render(source, applications(count), budget)).split(',').slice(0, -1)
       expect(ports.sort()).toEqual(Array.from({ length: count }, (_, at) => String(10_000 + at)))
       return budget.used.steps
@@ -40,12 +40,12 @@ describe('ordinary templates', () => {
 
   test('a range may go through more bytes than fit at once', async () => {
     const source = '{{range seq 1 100}}{{$wide := printf "%50000s" ""}}{{with print $wide 1}}{{end}}{{end}}'
-    expect(await outcomeOf(source, {}, new Budget({ ...SMALL, steps: 1e6 }))).toBe('rendered')
+    expect(await outcomeOf(source, {}, new RenderBudget({ ...SMALL, steps: 1e6 }))).toBe('rendered')
   })
 
   test('a list counts once, however many variables have it', async () => {
     const source = `{{$a := seq 1 20000}}${'{{$a := $a}}'.repeat(10)}`
-    expect(await outcomeOf(source, {}, new Budget(SMALL))).toBe('rendered')
+    expect(await outcomeOf(source, {}, new RenderBudget(SMALL))).toBe('rendered')
   })
 
   test.for(['7', '-0', '1.0', '1e2', '-1E2', '9007199254740993'])(
@@ -87,7 +87,7 @@ describe('running out', () => {
   test.for(Object.entries(WORST_CASES).filter(([, { isSteady }]) => isSteady))(
     'of steps ends %s',
     async ([, { source, keys }]) => {
-      const budget = new Budget({ steps: SMALL.steps, bytes: 1e8 })
+      const budget = new RenderBudget({ steps: SMALL.steps, bytes: 1e8 })
       expect(await outcomeOf(source, keys?.(), budget)).toMatch(/^template: t:1:\d+: at <.+more than 200000 steps/)
     },
   )
@@ -102,7 +102,9 @@ describe('running out', () => {
     '{{len (dir (printf "%100000s" ""))}}',
     '{{len (toYAML (seq 1 4000))}}',
   ])('of bytes ends %s', async (source) => {
-    expect(await outcomeOf(source, {}, new Budget(SMALL))).toMatch(/more than 1000000 bytes of memory: build smaller/)
+    expect(await outcomeOf(source, {}, new RenderBudget(SMALL))).toMatch(
+      /more than 1000000 bytes of memory: build smaller/,
+    )
   })
 
   test('keeps the old file, and quotes no value', async () => {
@@ -153,7 +155,7 @@ test.for([
 
 test('a random template is rendered or refused in a short sentence, and gives back all that it held', async () => {
   const property = fc.asyncProperty(fc.oneof(wellFormed, damaged), async (source) => {
-    const budget = new Budget(SMALL)
+    const budget = new RenderBudget(SMALL)
     const outcome = await outcomeOf(source, KEYS, budget)
     expect(outcome.length).toBeLessThan(6000)
     // Documents are kept to the end.

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert'
 import fc from 'fast-check'
-import { Budget, RENDER_LIMITS } from '../../../../src/agents/render/template/budget.ts'
+import { RENDER_LIMITS, RenderBudget } from '../../../../src/agents/render/template/budget.ts'
 import { SEED } from '../../../support/search.ts'
 import { damaged, KEYS, wellFormed } from './random-templates.ts'
 import { type Keys, outcomeOf } from './rig.ts'
@@ -19,7 +19,7 @@ const FEWER_STEPS = { ...RENDER_LIMITS, steps: 3_000_000 }
 
 const KINDS = ['rendered', ' steps: ', 'bytes of memory', 'is longer than', ' deep', 'at <']
 
-async function measured(source: string, keys: Keys | undefined, budget: Budget) {
+async function measured(source: string, keys: Keys | undefined, budget: RenderBudget) {
   const before = process.cpuUsage()
   const outcome = await outcomeOf(source, keys, budget)
   const { user, system } = process.cpuUsage(before)
@@ -33,7 +33,11 @@ async function runWorstCases(part = ''): Promise<void> {
   for (const [name, { source, keys, ends, isSteady }] of Object.entries(WORST_CASES)) {
     if (!name.includes(part)) continue
     process.stdout.write(`${name}: `)
-    const { outcome, ms, steps } = await measured(source, keys?.(), new Budget(isSteady ? FEWER_STEPS : RENDER_LIMITS))
+    const { outcome, ms, steps } = await measured(
+      source,
+      keys?.(),
+      new RenderBudget(isSteady ? FEWER_STEPS : RENDER_LIMITS),
+    )
     console.log(`${ms} ms, ${steps} steps`)
     assert.match(outcome, ends)
   }
@@ -43,7 +47,7 @@ async function runRandom(seconds: number): Promise<void> {
   const outcomes = new Map<string, number>()
   let slowestMs = 0
   const property = fc.asyncProperty(fc.oneof(wellFormed, damaged), async (source) => {
-    const { outcome, ms } = await measured(source, KEYS, new Budget(FEWER_STEPS))
+    const { outcome, ms } = await measured(source, KEYS, new RenderBudget(FEWER_STEPS))
     const kind = KINDS.find((one) => outcome.includes(one)) ?? 'syntax error'
     outcomes.set(kind, (outcomes.get(kind) ?? 0) + 1)
     slowestMs = Math.max(slowestMs, ms)

@@ -1,17 +1,17 @@
 /** Renders a template on given keys and a given budget. */
 import { parseConfdTemplate, renderText } from '../../../../src/agents/render/render-text.ts'
-import { Budget } from '../../../../src/agents/render/template/budget.ts'
+import { RenderBudget } from '../../../../src/agents/render/template/budget.ts'
 
 export type Keys = Readonly<Record<string, string>>
 
-export async function render(source: string, keys: Keys = {}, budget = new Budget()): Promise<string> {
+export async function render(source: string, keys: Keys = {}, budget = new RenderBudget()): Promise<string> {
   const resolver = { addresses: async () => ['10.0.0.1'], services: async () => [] }
   const settings = { env: {}, nowMs: () => 0, resolver, missingIsEmpty: false, utc: false }
   return renderText(parseConfdTemplate('t', source), new Map(Object.entries(keys)), settings, budget)
 }
 
 /** `rendered`, or the message of an error that a user may meet. Any other error is thrown. */
-export async function outcomeOf(source: string, keys?: Keys, budget?: Budget): Promise<string> {
+export async function outcomeOf(source: string, keys?: Keys, budget?: RenderBudget): Promise<string> {
   try {
     await render(source, keys, budget)
     return 'rendered'

@@ -1,13 +1,13 @@
 /**
- * Names of hosts for templates, asked of the system.
+ * Resolves host names and SRV records for templates, using the system's resolver.
  */
 
 import { resolveSrv } from 'node:dns/promises'
 import { dnsCache } from '../../platform/dns-cache.ts'
-import type { NameResolver } from './functions/surroundings.ts'
+import type { NameResolver } from './functions/host.ts'
 
-/** As Go's resolver answers: addresses by the system's own rules, targets of services with a dot at their end. */
-export const SYSTEM_NAMES: NameResolver = {
+/** Behaves like Go's resolver: addresses follow the system's own rules, and SRV targets end with a dot. */
+export const SYSTEM_RESOLVER: NameResolver = {
   async addresses(host) {
     return (await dnsCache.lookUp(host)).map(({ address }) => address)
   },

@@ -1,33 +1,36 @@
 /**
- * Where the keys of templates come from: feeds that follow the store, or a reading for each attempt.
+ * The sources of keys for templates: feeds that follow the store, or a fresh read for each attempt.
  *
- * Owns: that what one attempt sees is of one moment, as far as the store can give that.
+ * Each attempt sees one consistent state, as far as the store supports that.
  */
 import pMap from 'p-map'
 import { NoStreams } from '../../client/watch/stream.ts'
-import { type FeedSource, readOnce, type Snapshot, snapshotOf } from './feed.ts'
-import type { Follower } from './follower.ts'
+import { type FeedSource, readSnapshot, type Snapshot, snapshotOf } from './feed.ts'
+import type { PathFollower } from './follower.ts'
 
-/** Keys that are read side by side: one that waits for its turn would run out of its time. */
+/** The most concurrent reads. With more, a read could time out while it waits for a connection. */
 const READS_AT_ONCE = 16
-/** Following waits for a store for ever, and a single reading must not. Milliseconds. */
-const TOGETHER_MS_MAX = 30_000
+/** A stream waits for the store indefinitely, but a single read must time out. */
+const CONSISTENT_READ_MS_MAX = 30_000
 
-export interface Keys {
+export interface KeySource {
   /** Called before each attempt. Never rejects. */
   prepare(paths: readonly string[], signal: AbortSignal): Promise<void>
-  /** Undefined: not known yet. @throws what keeps it from being known. */
+  /** Returns undefined if the path has not been read yet. @throws the error that prevents reading it. */
   snapshot(path: string): Snapshot | undefined
 }
 
 /** Decides which version of the followed keys an agent gets, and when. */
 export interface Stager {
-  /** Call it again when the paths change. */
-  stage(follower: Follower, paths: readonly string[], user: KeysUser): Keys
+  /** Call this again when the paths change. */
+  stage(follower: PathFollower, paths: readonly string[], consumer: KeyConsumer): KeySource
 }
 
-export interface KeysUser {
-  /** Acts on the keys now. Resolves when the program has them, or `problem` says why not. @param isOnTrial After a problem, the old keys will follow. */
+export interface KeyConsumer {
+  /**
+   * Applies the keys now. Resolves when the program has them, or `problem` has the reason why not. @param isOnTrial If there is a problem,
+   * the old keys will be applied next.
+   */
   refresh(isOnTrial?: boolean): Promise<void>
   readonly problem: string | undefined
   /** The template resource that has the problem, with the code of its error. */
@@ -35,10 +38,10 @@ export interface KeysUser {
   readonly lastGood: { trust(isGood: boolean): void }
 }
 
-export class FollowedKeys implements Keys {
-  readonly #follower: Follower
+export class FollowedKeys implements KeySource {
+  readonly #follower: PathFollower
 
-  constructor(follower: Follower) {
+  constructor(follower: PathFollower) {
     this.#follower = follower
   }
 
@@ -51,7 +54,7 @@ export class FollowedKeys implements Keys {
   }
 }
 
-export class FetchedKeys implements Keys {
+export class FetchedKeys implements KeySource {
   readonly #source: FeedSource
   readonly #found = new Map<string, Snapshot>()
   readonly #problems = new Map<string, unknown>()
@@ -60,18 +63,18 @@ export class FetchedKeys implements Keys {
     this.#source = source
   }
 
-  /** What goes wrong is told by `snapshot`. */
+  /** Errors are thrown later, by `snapshot`. */
   async prepare(paths: readonly string[], signal: AbortSignal): Promise<void> {
     this.#found.clear()
     this.#problems.clear()
     const read = (path: string): Promise<unknown> =>
-      readOnce(this.#source, path, signal).then(
+      readSnapshot(this.#source, path, signal).then(
         (snapshot) => this.#found.set(path, snapshot),
         (error: unknown) => this.#problems.set(path, error),
       )
     await pMap(paths, read, { concurrency: READS_AT_ONCE })
-    // A transaction may have come between two of the readings.
-    if (new Set([...this.#found.values()].map(({ index }) => index)).size > 1) await this.#readTogether(signal)
+    // A transaction may have been applied between two of the reads.
+    if (new Set([...this.#found.values()].map(({ index }) => index)).size > 1) await this.#readConsistently(signal)
   }
 
   snapshot(path: string): Snapshot | undefined {
@@ -79,24 +82,24 @@ export class FetchedKeys implements Keys {
     return this.#found.get(path)
   }
 
-  async #readTogether(signal: AbortSignal): Promise<void> {
+  async #readConsistently(signal: AbortSignal): Promise<void> {
     const paths = [...this.#found.keys()]
     try {
-      const both = AbortSignal.any([signal, AbortSignal.timeout(TOGETHER_MS_MAX)])
-      for await (const views of this.#source.followTogether(paths, { quorum: true, signal: both })) {
+      const combinedSignal = AbortSignal.any([signal, AbortSignal.timeout(CONSISTENT_READ_MS_MAX)])
+      for await (const views of this.#source.followTogether(paths, { quorum: true, signal: combinedSignal })) {
         if ([...views.values()].some(({ isPartial }) => isPartial)) continue
         for (const [path, view] of views) this.#found.set(path, snapshotOf(path, view))
         return
       }
-      both.throwIfAborted()
+      combinedSignal.throwIfAborted()
     } catch (error) {
       if (!(error instanceof NoStreams)) for (const path of paths) this.#problems.set(path, error)
     }
   }
 }
 
-/** One for each path; undefined while any is not known. @throws as `Keys.snapshot`. */
-export function snapshotsOf(keys: Keys, paths: readonly string[]): readonly Snapshot[] | undefined {
+/** Returns one snapshot for each path, or undefined while any has not been read. @throws as `KeySource.snapshot`. */
+export function snapshotsOf(keys: KeySource, paths: readonly string[]): readonly Snapshot[] | undefined {
   const snapshots = paths.map((path) => keys.snapshot(path))
   return snapshots.every((snapshot) => snapshot !== undefined) ? snapshots : undefined
 }

@@ -1,10 +1,9 @@
 /**
- * A point in time, as `datetime` gives it: Go's time.Time as far as templates use it.
+ * The result of the template function `datetime`: the part of Go's time.Time that templates use, with Go's layouts (`2006-01-02 15:04:05`).
  *
- * Owns: its methods, and Go's layouts (`2006-01-02 15:04:05`). The names of zones are those of Node.js, so that some that Go
- * abbreviates (`CET`) show as `GMT+1`.
+ * Zone names come from Node.js, so some that Go abbreviates (`CET`) appear as `GMT+1`.
  */
-import type { Steps } from './steps.ts'
+import type { StepBudget } from './steps.ts'
 
 const MONTHS = [
   ...['January', 'February', 'March', 'April', 'May', 'June', 'July'],
@@ -13,15 +12,15 @@ const MONTHS = [
 const DAYS = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday']
 const ELEMENT =
   /January|Jan(?![a-z])|Monday|Mon(?![a-z])|MST|2006|002|__2|_2006|_2|0[1-6]|15|PM|pm|[Z-]07(?::00:00|0000|:00|00)?|[.,](?:0+|9+)(?!\d)|[1-5]/g
-/** How Go prints a time. */
-export const PLAIN_LAYOUT = '2006-01-02 15:04:05.999999999 -0700 MST'
+/** The layout in which Go prints a time by default. */
+export const DEFAULT_LAYOUT = '2006-01-02 15:04:05.999999999 -0700 MST'
 const ELEMENT_STEPS = 3
-/** `Intl` is slow to give the name of a zone. */
+/** `Intl` is slow to return the name of a zone. */
 const ZONE_NAME_STEPS = 400
 
-export class Moment {
+export class GoTime {
   readonly #ms: number
-  /** Beyond the milliseconds, from 0 to 999,999. */
+  /** The nanoseconds within the millisecond, from 0 to 999,999. */
   readonly #nanos: number
   readonly #utc: boolean
 
@@ -31,12 +30,12 @@ export class Moment {
     this.#utc = utc
   }
 
-  utc(): Moment {
-    return new Moment(this.#ms, this.#nanos, true)
+  utc(): GoTime {
+    return new GoTime(this.#ms, this.#nanos, true)
   }
 
-  local(): Moment {
-    return new Moment(this.#ms, this.#nanos, false)
+  local(): GoTime {
+    return new GoTime(this.#ms, this.#nanos, false)
   }
 
   unix(): bigint {
@@ -47,29 +46,31 @@ export class Moment {
     return BigInt(this.#ms) * 1_000_000n + BigInt(this.#nanos)
   }
 
-  /** The clock's face. Month from 1, day of the year from 1. */
+  /** The calendar and clock fields. The month and the day of the year count from 1. */
   parts() {
     const offsetMinutes = this.#utc ? 0 : -new Date(this.#ms).getTimezoneOffset()
-    const face = new Date(this.#ms + offsetMinutes * 60_000)
-    const year = face.getUTCFullYear()
+    const wallClock = new Date(this.#ms + offsetMinutes * 60_000)
+    const year = wallClock.getUTCFullYear()
     return {
       year,
-      month: face.getUTCMonth() + 1,
-      day: face.getUTCDate(),
-      hour: face.getUTCHours(),
-      minute: face.getUTCMinutes(),
-      second: face.getUTCSeconds(),
-      nanosecond: face.getUTCMilliseconds() * 1_000_000 + this.#nanos,
-      weekday: DAYS[face.getUTCDay()] as string,
-      monthName: MONTHS[face.getUTCMonth()] as string,
+      month: wallClock.getUTCMonth() + 1,
+      day: wallClock.getUTCDate(),
+      hour: wallClock.getUTCHours(),
+      minute: wallClock.getUTCMinutes(),
+      second: wallClock.getUTCSeconds(),
+      nanosecond: wallClock.getUTCMilliseconds() * 1_000_000 + this.#nanos,
+      weekday: DAYS[wallClock.getUTCDay()] as string,
+      monthName: MONTHS[wallClock.getUTCMonth()] as string,
       yearDay:
-        Math.floor((Date.UTC(year, face.getUTCMonth(), face.getUTCDate()) - Date.UTC(year, 0, 1)) / 86_400_000) + 1,
+        Math.floor(
+          (Date.UTC(year, wallClock.getUTCMonth(), wallClock.getUTCDate()) - Date.UTC(year, 0, 1)) / 86_400_000,
+        ) + 1,
       offsetMinutes,
     }
   }
 
   /** As Go's Time.Format. */
-  format(layout: string, steps: Steps): string {
+  format(layout: string, steps: StepBudget): string {
     const parts = this.parts()
     return layout.replace(ELEMENT, (element) => {
       steps.spend(element === 'MST' && !this.#utc ? ZONE_NAME_STEPS : ELEMENT_STEPS)
@@ -77,9 +78,9 @@ export class Moment {
     })
   }
 
-  #element(element: string, parts: ReturnType<Moment['parts']>): string {
+  #element(element: string, parts: ReturnType<GoTime['parts']>): string {
     const { year, month, day, hour, minute, second, nanosecond, weekday, monthName, yearDay, offsetMinutes } = parts
-    const two = (number: number, fill = '0'): string => String(number).padStart(2, fill)
+    const pad2 = (number: number, fill = '0'): string => String(number).padStart(2, fill)
     if (element.startsWith('.') || element.startsWith(',')) return fraction(element, nanosecond)
     if (element.startsWith('Z07') || element.startsWith('-07')) return zoneOffset(element, offsetMinutes)
     switch (element) {
@@ -90,7 +91,7 @@ export class Moment {
       case '1':
         return String(month)
       case '01':
-        return two(month)
+        return pad2(month)
       case 'Monday':
         return weekday
       case 'Mon':
@@ -98,33 +99,33 @@ export class Moment {
       case '2':
         return String(day)
       case '_2':
-        return two(day, ' ')
+        return pad2(day, ' ')
       case '02':
-        return two(day)
+        return pad2(day)
       case '002':
         return String(yearDay).padStart(3, '0')
       case '__2':
         return String(yearDay).padStart(3, ' ')
       case '15':
-        return two(hour)
+        return pad2(hour)
       case '3':
         return String(hour % 12 || 12)
       case '03':
-        return two(hour % 12 || 12)
+        return pad2(hour % 12 || 12)
       case '4':
         return String(minute)
       case '04':
-        return two(minute)
+        return pad2(minute)
       case '5':
         return String(second)
       case '05':
-        return two(second)
+        return pad2(second)
       case '2006':
         return String(year).padStart(4, '0')
       case '_2006':
         return `_${String(year).padStart(4, '0')}`
       case '06':
-        return two(year % 100)
+        return pad2(year % 100)
       case 'PM':
         return hour < 12 ? 'AM' : 'PM'
       case 'pm':
