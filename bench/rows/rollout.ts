@@ -6,7 +6,7 @@ import process from 'node:process'
 import { setTimeout as rest } from 'node:timers/promises'
 import { DocumentSource } from '../../src/agents/render/document-source.ts'
 import { PathFollower } from '../../src/agents/render/follower.ts'
-import { Group } from '../../src/agents/rollout/group.ts'
+import { RolloutGroup } from '../../src/agents/rollout/group.ts'
 import { awaitOutcome } from '../../src/agents/rollout/progress.ts'
 import { Supervisor } from '../../src/agents/supervisor/supervisor.ts'
 import { MusterClient } from '../../src/client/client.ts'
@@ -75,7 +75,7 @@ async function costOf(cluster: Cluster, count: number): Promise<{ cpu: number; o
     const options = { ...times, client: own, group, name: `copy${at}`, share: 0.25, live: [], log: LOG }
     await follower.follow(new Set([prefix]))
     stack
-      .adopt(new Group({ ...options, supervisor: new Supervisor() }), (one) => one.close())
+      .adopt(new RolloutGroup({ ...options, supervisor: new Supervisor() }), (one) => one.close())
       .stage(follower, [prefix], user)
     while (uses < at - 50) await rest(10, undefined, { signal })
   }

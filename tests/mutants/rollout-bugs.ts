@@ -16,7 +16,7 @@ export const ROLLOUT_BUGS: readonly Bug[] = [
   bug(
     1,
     'a release with other paths takes a refused value',
-    'src/agents/rollout/lead.ts',
+    'src/agents/rollout/coordinator.ts',
     'others.some(refusalIn)',
     'others.length < 0',
   ),
@@ -37,7 +37,7 @@ export const ROLLOUT_BUGS: readonly Bug[] = [
   bug(
     3,
     'a clean stop keeps its turn',
-    'src/agents/rollout/copy.ts',
+    'src/agents/rollout/participant.ts',
     'this.trials.report.refused === undefined',
     'this.trials.report.refused !== undefined',
   ),
@@ -48,7 +48,7 @@ export const ROLLOUT_BUGS: readonly Bug[] = [
     'report.isStarting !== true && !isSick(report)',
     'report.isStarting !== true',
   ),
-  bug(3, 'a large version is not split', 'src/agents/rollout/lead.ts', 'PARTS_MAX = 4096', 'PARTS_MAX = 1'),
+  bug(3, 'a large version is not split', 'src/agents/rollout/coordinator.ts', 'PARTS_MAX = 4096', 'PARTS_MAX = 1'),
   bug(
     4,
     'a pipeline takes the blame for an earlier change',

@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { readLanes } from '../../src/agents/rollout/archive.ts'
+import { readCohorts } from '../../src/agents/rollout/version-reader.ts'
 import { statusesOf } from '../../src/rollout/status.ts'
 import { type Child, NODE } from './child.ts'
 import type { Cluster } from './cluster.ts'
@@ -67,7 +67,9 @@ export async function startRolloutRig(cluster: Pick<Cluster, 'urls'>, group: str
       )
     },
     until: (status: object) =>
-      expect.poll(async () => statusesOf(await readLanes(client, group))[0], { timeout: 50_000 }).toMatchObject(status),
+      expect
+        .poll(async () => statusesOf(await readCohorts(client, group))[0], { timeout: 50_000 })
+        .toMatchObject(status),
     /** The values with which its program has started. */
     runs: ({ stdout }: Child): string => stdout.match(/(?<=^runs )\S*/gm)?.join(' ') ?? '',
     /** Kills its program. */

@@ -4,12 +4,12 @@ import { type AppliedTxn, type Comparison, compare } from '../../../src/agents/a
 import { ConfigError } from '../../../src/agents/apply/errors.ts'
 import { DURATION_MS_MAX } from '../../../src/agents/render/duration.ts'
 import {
-  type Applied,
+  type AppliedChange,
+  awaitOtherRollouts,
   awaitOutcome,
-  awaitQuiet,
-  type Change,
-  type Outcome,
+  type PlannedChange,
   type ProgressOptions,
+  type WaitOutcome,
 } from '../../../src/agents/rollout/progress.ts'
 import { withRetry } from '../../../src/agents/rollout/with-retry.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
@@ -62,7 +62,7 @@ export class RolloutWait {
   async before(comparison: Comparison): Promise<readonly TxnCondition[] | undefined> {
     const options = this.#options(() => 'waiting for another rollout to end')
     try {
-      return await awaitQuiet(this.#client, changeOf(comparison), options)
+      return await awaitOtherRollouts(this.#client, changeOf(comparison), options)
     } catch (error) {
       if (!options.signal.aborted) throw withRights(error, this.#flags, 'Nothing was written')
       return void say(
@@ -91,7 +91,7 @@ export class RolloutWait {
     })
   }
 
-  async #follow(applied: Applied): Promise<number> {
+  async #follow(applied: AppliedChange): Promise<number> {
     if (!this.isWanted) return EXIT.done
     const client = this.#client
     const outcome = await awaitOutcome(client, applied, this.#options(progressText)).catch((error: unknown) => {
@@ -117,7 +117,7 @@ export class RolloutWait {
   }
 }
 
-function changeOf({ wanted, plan }: Comparison): Change {
+function changeOf({ wanted, plan }: Comparison): PlannedChange {
   const differences = plan.lacksOnlyShape ? [] : plan.differences
   const keys = differences.map(({ key, kind, after }) =>
     kind === 'changed' && after === undefined ? shapeKey(key) : key,
@@ -160,7 +160,7 @@ function withRights(error: unknown, { group }: WaitFlags, result: string): unkno
 }
 
 /** Prints a good outcome. */
-function problemOf(outcome: Outcome, { prefix }: Applied, { group, values }: WaitFlags): string | undefined {
+function problemOf(outcome: WaitOutcome, { prefix }: AppliedChange, { group, values }: WaitFlags): string | undefined {
   switch (outcome.kind) {
     case 'done':
       return void print(['The rollout is complete.'])
@@ -188,7 +188,7 @@ function problemOf(outcome: Outcome, { prefix }: Applied, { group, values }: Wai
   }
 }
 
-async function takeBack(client: Keys, { prefix, span }: Applied, group: string): Promise<void> {
+async function takeBack(client: Keys, { prefix, span }: AppliedChange, group: string): Promise<void> {
   const index = span?.last
   if (index === undefined)
     return say(`this run knows of no change of its own to take back; see ${historyCommand(prefix)}`)

@@ -1,7 +1,7 @@
 /** `muster rollout`: which copy runs which version, and what an operator can do about one that has stopped. */
 import type { Command } from 'commander'
-import { readLanes } from '../../../src/agents/rollout/archive.ts'
-import { checkLane } from '../../../src/agents/rollout/freshness.ts'
+import { checkCohort } from '../../../src/agents/rollout/freshness.ts'
+import { readCohorts } from '../../../src/agents/rollout/version-reader.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { TxnError } from '../../../src/client/keys/changes.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
@@ -77,8 +77,8 @@ export function addRollout(program: Command): void {
 
 async function show(client: ClusterClient, group: string | undefined, isJson: boolean): Promise<number> {
   const lanes: Cohort[] = []
-  for (const lane of await readLanes(client, group))
-    lanes.push(lane.reports.size === 0 ? lane : await checkLane(client, lane))
+  for (const lane of await readCohorts(client, group))
+    lanes.push(lane.reports.size === 0 ? lane : await checkCohort(client, lane))
   const statuses = statusesOf(lanes)
   if (statuses.length === 0) {
     say(`no copy of muster render or muster env runs with --group${group === undefined ? '' : ` ${group}`}`)
@@ -113,7 +113,7 @@ function versionText({ id, change }: Version): string {
 }
 
 async function tryAgain(client: Keys, group: string): Promise<number> {
-  const states = await decide(client, async () => (await readLanes(client, group)).filter(failureIn), retryRound)
+  const states = await decide(client, async () => (await readCohorts(client, group)).filter(failureIn), retryRound)
   print(states.map(({ target }) => `${group} tries version ${shortId(target.id)} again.`))
   if (states.length === 0) say(`no rollout of ${group} has stopped`)
   return states.length === 0 ? EXIT.failed : EXIT.done
@@ -133,13 +133,15 @@ async function acceptNewest(client: ClusterClient, group: string): Promise<numbe
 /** A target that the keys have left behind may be the very change that the operator has just corrected. */
 async function acceptable(client: ClusterClient, group: string): Promise<readonly Cohort[]> {
   for (let attempt = 1; attempt <= ATTEMPTS.max; attempt += 1) {
-    const lanes = await Promise.all((await readLanes(client, group)).map((lane) => checkLane(client, lane)))
+    const lanes = await Promise.all((await readCohorts(client, group)).map((lane) => checkCohort(client, lane)))
     if (lanes.every(({ seen, reports }) => seen >= 0 || reports.size === 0))
       return lanes.filter((lane) => lane.seen >= 0 && statusOf(lane)?.phase !== 'done')
     // The newest keys may be waiting for a round that is under way. They do not wait for one that has just begun anew.
     const busy = lanes.filter((lane) => lane.seen < 0 && lane.slots.size > 0).map(({ directory }) => directory)
     const read = async () =>
-      (await readLanes(client, group)).filter((lane) => busy.includes(lane.directory) && failureIn(lane) === undefined)
+      (await readCohorts(client, group)).filter(
+        (lane) => busy.includes(lane.directory) && failureIn(lane) === undefined,
+      )
     if (attempt % ATTEMPTS.patient === 0)
       await decide(client, read, (lane, state) => beginRound(lane, state, { earlier: state.earlier }))
     await pause(ATTEMPTS.pauseMs)

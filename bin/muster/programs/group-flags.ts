@@ -4,7 +4,7 @@ import { hostname } from 'node:os'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type HealthCheck, resolveCheck } from '../../../src/agents/register/checks/check.ts'
-import { Group, type GroupOptions } from '../../../src/agents/rollout/group.ts'
+import { type GroupOptions, RolloutGroup } from '../../../src/agents/rollout/group.ts'
 import { REPORT_TTL_SECONDS } from '../../../src/rollout/records.ts'
 import { groupName } from '../config/group-name.ts'
 import { addHealthOptions, type CheckFlags, checkOf } from '../services/check-flags.ts'
@@ -50,21 +50,21 @@ export function addGroupOptions(command: Command, defaultName = 'HOST:PID'): voi
 type GroupParts = Omit<GroupOptions, 'group' | 'name' | 'share' | 'live' | 'settleMs' | 'ttlSeconds'>
 
 /** Undefined: none is wanted. @throws Error when the flags make no sense. */
-export function groupOf(flags: GroupFlags, parts: GroupParts): Group | undefined {
+export function groupOf(flags: GroupFlags, parts: GroupParts): RolloutGroup | undefined {
   if (flags.group !== undefined) return joinGroup(flags.group, flags, parts)
   if ([flags.check, flags.name, flags.share, flags.live, flags.startTimeout].every((flag) => flag === undefined))
     return undefined
   throw new Error('--check, --name, --share, --live and --start-timeout need --group')
 }
 
-export function joinGroup(group: string, flags: GroupFlags, parts: GroupParts): Group {
+export function joinGroup(group: string, flags: GroupFlags, parts: GroupParts): RolloutGroup {
   const {
     name = `${hostname()}:${process.pid}`,
     share = SHARE_DEFAULT,
     live = [],
     settle: settleMs = SETTLE_MS_DEFAULT,
   } = flags
-  return new Group({
+  return new RolloutGroup({
     ...parts,
     group,
     name: name.slice(0, NAME_CHARS_MAX),

@@ -7,7 +7,7 @@ import { loginName } from '../../../src/agents/login.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import { PathFollower } from '../../../src/agents/render/follower.ts'
-import { livePathAmong } from '../../../src/agents/rollout/staged-keys.ts'
+import { findLivePath } from '../../../src/agents/rollout/staged-keys.ts'
 import { Configuration } from '../../../src/agents/run/configuration.ts'
 import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
 import { SharedStream } from '../../../src/agents/run/shared-stream.ts'
@@ -63,7 +63,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   const optional = flags.config === undefined ? prefixes : allowed
   const settings = announcingOf(flags)
   const live = flags.live ?? []
-  const exempt = livePathAmong(prefixes, live)
+  const exempt = findLivePath(prefixes, live)
   if (exempt !== undefined)
     throw new Error(
       `${exempt} waits for no turn, so as variables it would restart all copies at once: use a template and --reload-signal`,
@@ -111,7 +111,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
     client,
     streams,
     supervisor,
-    reloadsBlindly,
+    reloadsUnchecked: reloadsBlindly,
     traffic,
     wait,
     stagesExpiring: true,

@@ -103,7 +103,14 @@ async function run(
   const hasCommand = child !== undefined || settings.syncOnly || settings.noop
   const reloadsBlindly = (): boolean =>
     !restarts && agent.jobs.every(({ resource }) => resource.checkCommand === undefined)
-  const group = groupOf(flags, { client, supervisor, goodFiles, reloadsBlindly, wait: flags.wait ?? WAIT_DEFAULT, log })
+  const group = groupOf(flags, {
+    client,
+    supervisor,
+    goodFiles,
+    reloadsUnchecked: reloadsBlindly,
+    wait: flags.wait ?? WAIT_DEFAULT,
+    log,
+  })
   const agent: RenderAgent = new RenderAgent({
     stager: group,
     cache,

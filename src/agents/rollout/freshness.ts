@@ -1,4 +1,7 @@
-/** Whether the keys have changed since a lane's target was read. Its lead says so too, but it may be dead or locked out. */
+/**
+ * Checks whether the keys have changed since a cohort's target was read. The coordinator reports that too, but it may be dead or may have
+ * lost access.
+ */
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
 import { ApiError } from '../../client/errors.ts'
@@ -14,39 +17,39 @@ import { DocumentSource } from '../render/document-source.ts'
 import { readSnapshot, type Snapshot } from '../render/feed.ts'
 import { stagedPairs } from './staged-keys.ts'
 
-type Reading = readonly (readonly [path: string, now: Snapshot])[]
+type PathSnapshots = readonly (readonly [path: string, now: Snapshot])[]
 
-export interface CheckedLane extends Cohort {
-  /** They hold while its keys stay as they are now. */
+export interface CheckedCohort extends Cohort {
+  /** Transaction conditions that hold as long as the cohort's keys do not change. */
   readonly guards: readonly TxnCondition[]
 }
 
-/** Corrects its `seen`. A user who may not read the keys has to believe the lead. @throws ClientError */
-export async function checkLane(
+/** Returns the cohort with `seen` corrected. If the user may not read the keys, the coordinator's value is kept. @throws ClientError */
+export async function checkCohort(
   client: ClusterClient,
-  lane: Cohort,
+  cohort: Cohort,
   signal: AbortSignal = new AbortController().signal,
-): Promise<CheckedLane> {
-  if (lane.state === undefined) return { ...lane, guards: [] }
-  const { paths, live, target } = lane.state
+): Promise<CheckedCohort> {
+  if (cohort.state === undefined) return { ...cohort, guards: [] }
+  const { paths, live, target } = cohort.state
   try {
     const read = await readPaths(client, paths, signal)
     const guards = read.flatMap(([key, { missing, index }]) => (missing ? [] : { key, unchangedSince: index }))
-    if (lane.seen < 0 || isVersion(read, live, target.id)) return { ...lane, guards }
-    // The copies may have other rights on a shape than we have. The history tells, but searching it costs more.
+    if (cohort.seen < 0 || matchesVersion(read, live, target.id)) return { ...cohort, guards }
+    // The participants may have different permissions on a shape than this user. The history is conclusive, but searching it costs more.
     for (const path of paths) {
       const change = await newestChange(client, path, { except: live, signal })
-      if (change !== undefined && !hasSeen(lane, indexOf(change))) return { ...lane, seen: SEEN.behind, guards }
+      if (change !== undefined && !hasSeen(cohort, indexOf(change))) return { ...cohort, seen: SEEN.behind, guards }
     }
-    return { ...lane, guards }
+    return { ...cohort, guards }
   } catch (error) {
-    if (error instanceof ApiError && [401, 403].includes(error.status)) return { ...lane, guards: [] }
+    if (error instanceof ApiError && [401, 403].includes(error.status)) return { ...cohort, guards: [] }
     throw error
   }
 }
 
-/** Whether the store has all of this change now. @throws ClientError */
-export async function isStored(
+/** Whether the store currently contains all of this change. @throws ClientError */
+export async function isChangeStored(
   client: ClusterClient,
   scope: CohortScope,
   changes: KeyChanges,
@@ -56,13 +59,13 @@ export async function isStored(
   return containsChanges(settingsOf(new Map(read.map(([path, { values }]) => [path, [...values]]))), scope, changes)
 }
 
-async function readPaths(client: ClusterClient, paths: readonly string[], signal: AbortSignal): Promise<Reading> {
+async function readPaths(client: ClusterClient, paths: readonly string[], signal: AbortSignal): Promise<PathSnapshots> {
   const read: [string, Snapshot][] = []
   for (const path of paths) read.push([path, await readSnapshot(new DocumentSource(client, SILENT), path, signal)])
   return read
 }
 
-function isVersion(read: Reading, live: readonly string[], id: string): boolean {
+function matchesVersion(read: PathSnapshots, live: readonly string[], id: string): boolean {
   return [false, true].some(
     (stagesExpiring) =>
       settingsOf(new Map(read.map(([path, now]) => [path, stagedPairs(now, live, stagesExpiring)]))).id === id,

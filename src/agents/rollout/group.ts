@@ -1,7 +1,7 @@
 /**
- * `--group`: puts a copy between the store and the files or the environment of an agent.
+ * Implements `--group`: puts a rollout participant between the store and the files or environment of an agent.
  *
- * Owns: the wiring, and changing the lane when the agent comes to follow other paths.
+ * If the agent starts to follow other paths, the participant moves to another cohort.
  */
 
 import { trustedReason } from '../../platform/public-reason.ts'
@@ -11,31 +11,36 @@ import type { PathFollower } from '../render/follower.ts'
 import type { GoodFiles } from '../render/good-files.ts'
 import { FollowedKeys, type KeyConsumer, type KeySource, type Stager } from '../render/key-source.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
-import { Copy } from './copy.ts'
-import type { CopyOptions, Newest, Program } from './ports.ts'
+import { Participant } from './participant.ts'
+import type { ManagedProgram, NewestVersion, ParticipantOptions } from './ports.ts'
 import { problemOf } from './problem.ts'
 import { StagedKeys } from './staged-keys.ts'
 
-export interface GroupOptions extends Omit<CopyOptions, 'paths' | 'program'> {
+export interface GroupOptions extends Omit<ParticipantOptions, 'paths' | 'program'> {
   readonly supervisor: Supervisor
-  /** They save the program from a file that no version is to blame for, as with a typo in a template. */
+  /** Restores the program's files after a failure that no version caused, such as a typo in a template. */
   readonly goodFiles?: GoodFiles | undefined
   /** Whether a change is reloaded without a `check_cmd`. */
-  readonly reloadsBlindly?: () => boolean
-  /** Keys with a TTL wait for a turn too, unless they are live by their path. */
+  readonly reloadsUnchecked?: () => boolean
+  /** Keys with a TTL are rolled out too, unless their path is live. */
   readonly stagesExpiring?: boolean
-  /** Changes that come within this become one version. */
+  /** Changes within this debounce time become one version. */
   readonly wait: DebounceWait
 }
 
-export class Group implements Stager {
+export class RolloutGroup implements Stager {
   readonly #options: GroupOptions
   readonly #debounce: Debounce
-  #present: { readonly keys: StagedKeys; readonly copy: Copy; readonly unlisten: readonly (() => void)[] } | undefined
-  /** Undefined: it has to be read again. */
-  #newest: Newest | undefined
-  /** Kept, because with instances that come and go the next burst may begin before a lead looks. */
-  #settled: Newest | undefined
+  #current:
+    | { readonly keys: StagedKeys; readonly participant: Participant; readonly unlisten: readonly (() => void)[] }
+    | undefined
+  /** A cache. Undefined means that the keys must be read again. */
+  #newest: NewestVersion | undefined
+  /**
+   * The newest version when the debounce last fired. It is kept because, when instances come and go, the next burst of changes may begin
+   * before the coordinator reads it.
+   */
+  #settled: NewestVersion | undefined
   #leaving: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
@@ -43,15 +48,15 @@ export class Group implements Stager {
     this.#options = options
     this.#debounce = new Debounce(options.wait, () => {
       this.#settled = this.#read()
-      this.#present?.copy.poke()
+      this.#current?.participant.poke()
     })
-    options.supervisor.mayRecover = () => this.#present?.copy.trials.mayRecover === true
+    options.supervisor.mayRecover = () => this.#current?.participant.trials.mayRecover === true
     if (options.goodFiles !== undefined)
-      options.goodFiles.hasOtherRollback = () => this.#present?.copy.trials.isOnTrial === true
+      options.goodFiles.hasOtherRollback = () => this.#current?.participant.trials.isOnTrial === true
     options.supervisor.ending.addEventListener('abort', () => void this.close())
   }
 
-  stage(follower: PathFollower, followed: readonly string[], user: KeyConsumer): KeySource {
+  stage(follower: PathFollower, followed: readonly string[], consumer: KeyConsumer): KeySource {
     const { group, log } = this.#options
     const keys = new StagedKeys(
       new FollowedKeys(follower),
@@ -61,7 +66,7 @@ export class Group implements Stager {
       this.#options.stagesExpiring,
     )
     const { paths, live } = keys
-    if (JSON.stringify(paths) === JSON.stringify(this.#present?.keys.paths)) return this.#present?.keys as KeySource
+    if (JSON.stringify(paths) === JSON.stringify(this.#current?.keys.paths)) return this.#current?.keys as KeySource
     this.#leave()
     if (this.#isClosed || this.#options.supervisor.ending.aborted) return keys
     if (paths.length === 0)
@@ -69,20 +74,20 @@ export class Group implements Stager {
     const changed = (): void => {
       this.#newest = undefined
       this.#debounce.change()
-      this.#present?.copy.poke()
+      this.#current?.participant.poke()
     }
     const unlisten = paths.flatMap((path) => follower.peek(path)?.listen(changed) ?? [])
-    this.#present = {
+    this.#current = {
       keys,
       unlisten,
-      copy: new Copy({ ...this.#options, paths, live, program: this.#programOf(keys, user) }),
+      participant: new Participant({ ...this.#options, paths, live, program: this.#programOf(keys, consumer) }),
     }
     return keys
   }
 
-  /** Its `traffic` may be different now. */
+  /** Call this when the result of the option `traffic` may have changed. */
   poke(): void {
-    this.#present?.copy.poke()
+    this.#current?.participant.poke()
   }
 
   /** Never rejects. */
@@ -93,47 +98,47 @@ export class Group implements Stager {
   }
 
   #leave(): void {
-    for (const unlisten of this.#present?.unlisten ?? []) unlisten()
+    for (const unlisten of this.#current?.unlisten ?? []) unlisten()
     this.#debounce.stop()
-    this.#leaving = Promise.all([this.#leaving, this.#present?.copy.close()])
-    this.#present = undefined
+    this.#leaving = Promise.all([this.#leaving, this.#current?.participant.close()])
+    this.#current = undefined
     this.#newest = undefined
     this.#settled = undefined
   }
 
-  #read(): Newest | undefined {
-    this.#newest ??= this.#present?.keys.newest()
+  #read(): NewestVersion | undefined {
+    this.#newest ??= this.#current?.keys.newest()
     return this.#newest
   }
 
-  #programOf(keys: StagedKeys, user: KeyConsumer): Program {
-    const { supervisor, goodFiles, reloadsBlindly } = this.#options
+  #programOf(keys: StagedKeys, consumer: KeyConsumer): ManagedProgram {
+    const { supervisor, goodFiles, reloadsUnchecked } = this.#options
     return {
-      newest: () => (keys === this.#present?.keys ? this.#read() : undefined),
+      newest: () => (keys === this.#current?.keys ? this.#read() : undefined),
       settled: () => {
-        if (keys !== this.#present?.keys) return undefined
+        if (keys !== this.#current?.keys) return undefined
         if (this.#settled === undefined || !this.#debounce.waits) this.#settled = this.#read()
         return this.#settled
       },
-      use: async (settings, isOnTrial) => {
+      applySettings: async (settings, isOnTrial) => {
         const { isDown: wasDown, starts } = supervisor
         keys.settings = settings
         keys.isSwitching = true
-        await user.refresh(isOnTrial)
+        await consumer.refresh(isOnTrial)
         if (keys.settings !== settings) return
         keys.isSwitching = false
         if (wasDown && supervisor.starts === starts) await (goodFiles?.restart() ?? supervisor.start())
       },
-      problem: () => problemOf(user),
-      // The supervisor words its verdicts itself, and gets only the public reason of a check.
-      judge: (forMs, signal) =>
-        supervisor.judge(forMs, signal).then((verdict) => (verdict === undefined ? undefined : trustedReason(verdict))),
+      problem: () => problemOf(consumer),
+      // The text is safe to publish: the supervisor writes it itself, and receives only the public reason of a check.
+      runTrial: (forMs, signal) =>
+        supervisor.judge(forMs, signal).then((failure) => (failure === undefined ? undefined : trustedReason(failure))),
       vitals: () => (goodFiles?.isRestoring === true ? { upMs: 0, check: 'pending' } : supervisor.vitals),
       hasStarted: () => supervisor.starts > 0,
       mayBeRunning: () => supervisor.isRunning || !supervisor.hasProgram,
-      isUnchecked: () => supervisor.settings.check === 'none' && reloadsBlindly?.() === true,
+      isUnchecked: () => supervisor.settings.check === 'none' && reloadsUnchecked?.() === true,
       trust: (isGood) => {
-        user.lastGood.trust(isGood)
+        consumer.lastGood.trust(isGood)
         goodFiles?.trust(isGood)
       },
     }

@@ -1,4 +1,4 @@
-/** What a copy needs of the agent that it is a part of. */
+/** The interfaces through which a rollout participant uses the agent that it runs in. */
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
 import type { ProgramVitals } from '../../lifecycle/types.ts'
@@ -8,50 +8,50 @@ import type { ParticipantReport } from '../../rollout/records.ts'
 import type { VersionSettings } from '../../rollout/settings.ts'
 import type { FeedSource } from '../render/feed.ts'
 
-/** The configuration as the store has it now. */
-export interface Newest {
+/** The configuration that is currently in the store. */
+export interface NewestVersion {
   readonly settings: VersionSettings
   readonly index: number
 }
 
-export interface Program {
-  /** Undefined: it cannot be read at the moment. */
-  newest(): Newest | undefined
-  /** The same, without the changes that may not be the last of their burst. */
-  settled(): Newest | undefined
-  /** Writes, checks and reloads, or restarts. Starts a command that has ended. Never rejects: see `problem`. */
-  use(settings: VersionSettings, isOnTrial?: boolean): Promise<void>
+export interface ManagedProgram {
+  /** Returns undefined if the configuration cannot be read at the moment. */
+  newest(): NewestVersion | undefined
+  /** Like `newest`, but debounced: it ignores a burst of changes that may not have ended yet. */
+  settled(): NewestVersion | undefined
+  /** Writes, checks and reloads the files, or restarts the program. Starts a command that has exited. Never rejects: see `problem`. */
+  applySettings(settings: VersionSettings, isOnTrial?: boolean): Promise<void>
   /** Why the settings in use have not reached the program. */
   problem(): Diagnosis | undefined
-  /** Resolves when it has been up and healthy for so long, or the signal aborts. @returns why it has not. */
-  judge(forMs: number, signal: AbortSignal): Promise<PublicReason | undefined>
-  /** A command that has exited waits for `use`. */
+  /** Resolves when the program has been up and healthy for `forMs`, has failed, or the signal aborts. @returns the reason of a failure. */
+  runTrial(forMs: number, signal: AbortSignal): Promise<PublicReason | undefined>
+  /** A command that has exited stays down until `applySettings`. */
   vitals(): ProgramVitals
   hasStarted(): boolean
-  /** It runs, or something else runs it. */
+  /** The program is running, or is not started by this agent. */
   mayBeRunning(): boolean
-  /** Nothing would show that a version is bad. */
+  /** No check would detect a bad version. */
   isUnchecked(): boolean
-  /** Whether the settings in use are fit for the cache. */
+  /** Sets whether the settings in use may be written to the cache. */
   trust(isGood: boolean): void
 }
 
-export interface CopyOptions {
+export interface ParticipantOptions {
   readonly client: ClusterClient
   /** Follows the keys of the group. Default: the client. */
   readonly streams?: Pick<FeedSource, 'followTogether'>
-  /** For its report. */
+  /** Returns the `traffic` field of the participant's report. */
   readonly traffic?: () => ParticipantReport['traffic']
   readonly group: string
   readonly name: string
-  /** Both sorted. See `State`. */
+  /** `paths` and `live` are both sorted. See `RolloutState`. */
   readonly paths: readonly string[]
   readonly live: readonly string[]
   readonly settleMs: number
-  /** From 0 to 1. */
+  /** The fraction of participants that is updated at once (`--share`), from 0 to 1. */
   readonly share: number
-  /** After so long without a sign of life a copy is gone. */
+  /** A participant counts as gone if it has not renewed its report for this long. */
   readonly ttlSeconds: number
-  readonly program: Program
+  readonly program: ManagedProgram
   readonly log: Log
 }

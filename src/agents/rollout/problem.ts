@@ -1,9 +1,12 @@
-/** What the group is told when settings do not reach the program. The error itself may quote them, and stays in the log. */
+/**
+ * Builds the reason that is published to the group when settings cannot be applied. The error itself may quote the settings, so it appears
+ * only in the log.
+ */
 import { type Diagnosis, type PublicReason, publicReason, trustedReason } from '../../platform/public-reason.ts'
 import type { KeyConsumer } from '../render/key-source.ts'
 
-const OTHER = publicReason`the settings cannot be applied`
-const BY_CODE: ReadonlyMap<string | undefined, PublicReason> = new Map([
+const GENERIC_REASON = publicReason`the settings cannot be applied`
+const REASON_BY_CODE: ReadonlyMap<string | undefined, PublicReason> = new Map([
   ['MUSTER_RENDER_CHECK', publicReason`check_cmd failed`],
   ['MUSTER_RENDER_RELOAD', publicReason`the reload failed`],
   ['MUSTER_RENDER_WRITE', publicReason`the file cannot be written`],
@@ -14,6 +17,8 @@ const BY_CODE: ReadonlyMap<string | undefined, PublicReason> = new Map([
 
 export function problemOf({ problem, failedTemplate: template }: KeyConsumer): Diagnosis | undefined {
   if (problem === undefined) return undefined
-  const what = template ? publicReason`${trustedReason(template.name)}: ${BY_CODE.get(template.code) ?? OTHER}` : OTHER
+  const what = template
+    ? publicReason`${trustedReason(template.name)}: ${REASON_BY_CODE.get(template.code) ?? GENERIC_REASON}`
+    : GENERIC_REASON
   return { reason: publicReason`${what}; see the log of that copy`, output: problem }
 }

@@ -1,7 +1,7 @@
 /**
- * The two waits of `muster apply --wait`: for other rollouts before it writes, and for its own afterwards. Both only read.
+ * The two waits of `muster apply --wait`: for other rollouts before it writes, and for its own rollout afterwards. Both only read.
  *
- * Owns: which lanes a change concerns. Leaves to others: whose fault a failure is (`src/rollout/outcome.ts`).
+ * This file finds the cohorts that a change affects. `src/rollout/outcome.ts` decides which change caused a failure.
  */
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
@@ -22,95 +22,112 @@ import {
   SEEN,
 } from '../../rollout/records.ts'
 import { type RolloutStatus, statusOf } from '../../rollout/status.ts'
-import { readLanes } from './archive.ts'
-import { checkLane } from './freshness.ts'
+import { checkCohort } from './freshness.ts'
+import { readCohorts } from './version-reader.ts'
 import { withRetry } from './with-retry.ts'
 
-/** Each look lists all reports, so a large group is looked at less often. */
-const LOOK_MS = { min: 200, perCopy: 1, beforeWriting: 1_000 } as const
-/** How long to wait for a lead that has not noticed an earlier change. A dead one is replaced sooner. */
+/** Each poll lists all reports, so a large group is polled less often. */
+const POLL_MS = { min: 200, perParticipant: 1, beforeWriting: 1_000 } as const
+/** How long to wait for a coordinator that has not noticed an earlier change. A dead coordinator is replaced sooner than this. */
 const BEHIND_MS_MAX = 20_000
-/** An obstacle has to last so long. The pipeline that caused it may be about to revert, and a lone copy may be restarting. */
+/**
+ * How long a group must stay blocked or without participants before the wait ends. The pipeline that blocked it may be about to revert, and
+ * a single participant may be restarting.
+ */
 const OBSTACLE_MS = 5_000
 
-export interface Change {
+export interface PlannedChange {
   readonly prefix: string
-  /** The keys whose content changes. Where only a type or an order does, that is the key of a shape. Undefined: none does, and the last change of the prefix is meant. */
+  /**
+   * The keys whose content changes. If only a type or an order changes, this has the shape key. If undefined, no key changes, and the wait
+   * is for the last change below the prefix.
+   */
   readonly keys?: readonly string[]
 }
 
-export interface Applied extends Change {
-  /** Undefined: it is not known. */
+export interface AppliedChange extends PlannedChange {
+  /** The store indexes of the change, or undefined if they are unknown. */
   readonly span?: IndexRange | undefined
-  /** Whether somebody has overwritten one of the keys since. */
+  /** Whether another write has replaced one of the keys since. */
   readonly isReplaced?: () => Promise<boolean>
 }
 
-export type Outcome =
-  /** `unheard`: no copy follows the prefix. `untouched`: some do, but not the keys that have changed. */
+export type WaitOutcome =
+  /** `unheard`: no participant follows the prefix. `untouched`: some do, but none follows the keys that have changed. */
   | { readonly kind: 'done' | 'unheard' | 'untouched' | 'timeout' }
   | { readonly kind: 'replaced' | 'deserted'; readonly group: string }
   | { readonly kind: 'failed' | 'blocked'; readonly group: string; readonly failure: RolloutFailure }
 
 export interface ProgressOptions {
-  /** Undefined: all. */
+  /** Undefined waits for all groups. */
   readonly group: string | undefined
   /** Ends the wait. */
   readonly signal: AbortSignal
-  readonly onStatus: (lane: string, status: RolloutStatus) => void
+  readonly onStatus: (cohort: string, status: RolloutStatus) => void
 }
 
 /**
- * Until no other change is on its way to the same copies, so that a failure has one cause.
- * @returns conditions that hold while that stays so. @throws ClientError that asking again will not change; the signal's reason.
+ * Waits until no other change is being rolled out to the same participants, so that a failure has only one cause.
+ * @returns transaction conditions that hold until another change is made. @throws ClientError that is not retriable; the signal's reason.
  */
-export async function awaitQuiet(
+export async function awaitOtherRollouts(
   client: ClusterClient,
-  change: Change,
+  change: PlannedChange,
   options: ProgressOptions,
 ): Promise<readonly TxnCondition[]> {
   const { group, signal, onStatus } = options
   let busyMs = performance.now()
-  for (let wasBusy = false; ; await pause(LOOK_MS.beforeWriting, signal)) {
-    const all = await withRetry(() => readLanes(client, group, signal), signal)
-    const concerned = all.filter((lane) => lane.reports.size > 0 && concerns(change, lane))
-    const busy = concerned.filter((lane) => isInProgress(lane, otherCohorts(lane, all)))
-    for (const lane of busy) onStatus(lane.directory, statusOf(lane) as RolloutStatus)
-    // The pipeline whose change has just failed gets a moment to take it back.
-    const hasJustFailed = wasBusy && concerned.some(failureIn)
+  for (let wasBusy = false; ; await pause(POLL_MS.beforeWriting, signal)) {
+    const all = await withRetry(() => readCohorts(client, group, signal), signal)
+    const affected = all.filter((cohort) => cohort.reports.size > 0 && affects(change, cohort))
+    const busy = affected.filter((cohort) => isInProgress(cohort, otherCohorts(cohort, all)))
+    for (const cohort of busy) onStatus(cohort.directory, statusOf(cohort) as RolloutStatus)
+    // Give the pipeline whose change has just failed a moment to revert it.
+    const hasJustFailed = wasBusy && affected.some(failureIn)
     wasBusy = busy.length > 0
     if (wasBusy) busyMs = performance.now()
     if (wasBusy || hasJustFailed) continue
-    const checked = await Promise.all(concerned.map((lane) => withRetry(() => checkLane(client, lane, signal), signal)))
+    const checked = await Promise.all(
+      affected.map((cohort) => withRetry(() => checkCohort(client, cohort, signal), signal)),
+    )
     if (checked.every(({ seen }) => seen >= 0) || performance.now() > busyMs + BEHIND_MS_MAX)
       return checked.flatMap(({ guards }) => guards)
   }
 }
 
-/** @throws ClientError that asking again will not change. */
-export async function awaitOutcome(client: Keys, applied: Applied, options: ProgressOptions): Promise<Outcome> {
+/** @throws ClientError that is not retriable. */
+export async function awaitOutcome(
+  client: Keys,
+  applied: AppliedChange,
+  options: ProgressOptions,
+): Promise<WaitOutcome> {
   const { signal } = options
   try {
-    const all = await withRetry(() => readLanes(client, options.group, signal), signal)
-    const listening = all.filter((lane) => lane.reports.size > 0 && concerns({ prefix: applied.prefix }, lane))
-    const heard = new Set(listening.filter((lane) => concerns(applied, lane)).map(groupOf))
-    if (heard.size === 0) return { kind: listening.length === 0 ? 'unheard' : 'untouched' }
-    // A group whose only copy is restarting may come back during the wait.
-    const groups = new Set(all.filter((lane) => concerns(applied, lane)).map(groupOf))
-    const watched = [...groups].map((group) => new GroupProgress(client, group, applied, options, heard.has(group)))
+    const all = await withRetry(() => readCohorts(client, options.group, signal), signal)
+    const following = all.filter((cohort) => cohort.reports.size > 0 && affects({ prefix: applied.prefix }, cohort))
+    const affectedGroups = new Set(following.filter((cohort) => affects(applied, cohort)).map(groupOf))
+    if (affectedGroups.size === 0) return { kind: following.length === 0 ? 'unheard' : 'untouched' }
+    // A group whose only participant is restarting may come back during the wait.
+    const groups = new Set(all.filter((cohort) => affects(applied, cohort)).map(groupOf))
+    const watched = [...groups].map(
+      (group) => new GroupProgress(client, group, applied, options, affectedGroups.has(group)),
+    )
     const open = new Set(watched)
     for (;;) {
-      const obstacles: Outcome[] = []
+      const obstacles: WaitOutcome[] = []
       for (const progress of watched) {
-        const outcome = await withRetry(() => progress.look(), signal)
+        const outcome = await withRetry(() => progress.poll(), signal)
         if (outcome?.kind === 'failed' || outcome?.kind === 'replaced') return outcome
         if (outcome?.kind === 'done') open.delete(progress)
         else if (outcome !== undefined) obstacles.push(outcome)
       }
-      // A group that is blocked does not end the wait for one that may yet refuse the change.
+      // A blocked group does not end the wait for another group that may still refuse the change.
       if (obstacles.length === open.size) return obstacles.find(({ kind }) => kind !== 'unheard') ?? { kind: 'done' }
       await pause(
-        watched.reduce<number>((ms, { copies }) => ms + LOOK_MS.perCopy * copies, LOOK_MS.min),
+        watched.reduce<number>(
+          (ms, { participantCount }) => ms + POLL_MS.perParticipant * participantCount,
+          POLL_MS.min,
+        ),
         signal,
       )
     }
@@ -121,53 +138,55 @@ export async function awaitOutcome(client: Keys, applied: Applied, options: Prog
 }
 
 class GroupProgress {
-  copies = 0
+  participantCount = 0
   readonly #client: Keys
   readonly #group: string
-  readonly #applied: Applied
+  readonly #applied: AppliedChange
   readonly #options: ProgressOptions
-  /** Without a span: the last change of the prefix that each lane follows. */
+  /** The index of the last change below the prefix that each cohort follows. Used if the change's own indexes are unknown. */
   readonly #lastChanges = new Map<string, number>()
-  /** The newest target that is known to contain the change. */
+  /** The index of the newest target that is known to contain the change. */
   #checkedIndex = 0
-  #wasHeard: boolean
+  #hadParticipants: boolean
   #wasDone = false
-  #movingMs = performance.now()
+  #unblockedAtMs = performance.now()
 
-  constructor(client: Keys, group: string, applied: Applied, options: ProgressOptions, wasHeard: boolean) {
-    this.#wasHeard = wasHeard
+  constructor(client: Keys, group: string, applied: AppliedChange, options: ProgressOptions, hadParticipants: boolean) {
+    this.#hadParticipants = hadParticipants
     this.#client = client
     this.#group = group
     this.#applied = applied
     this.#options = options
   }
 
-  /** Undefined: it is on its way. */
-  async look(): Promise<Outcome | undefined> {
+  /** Returns undefined while the rollout is in progress. */
+  async poll(): Promise<WaitOutcome | undefined> {
     const group = this.#group
     const { signal, onStatus } = this.#options
     const { span, isReplaced } = this.#applied
-    const all = await readLanes(this.#client, group, signal)
-    const lanes = all.filter((lane) => concerns(this.#applied, lane) && (span !== undefined || lane.reports.size > 0))
-    this.copies = all.reduce((sum, { reports }) => sum + reports.size, 0)
-    const outcome = outcomeIn(lanes, span)
-    // A group that was done can still refuse the change, if copies start that follow more of its keys.
+    const all = await readCohorts(this.#client, group, signal)
+    const cohorts = all.filter(
+      (cohort) => affects(this.#applied, cohort) && (span !== undefined || cohort.reports.size > 0),
+    )
+    this.participantCount = all.reduce((sum, { reports }) => sum + reports.size, 0)
+    const outcome = outcomeIn(cohorts, span)
+    // A group that was done can still refuse the change, if participants start that follow more of its keys.
     if (this.#wasDone && outcome?.kind !== 'failed') return { kind: 'done' }
-    for (const lane of lanes.filter(({ reports }) => reports.size > 0)) {
-      if (hasSeen(lane, span?.first ?? (await this.#lastChange(lane))))
-        onStatus(lane.directory, statusOf(lane, otherCohorts(lane, all)) as RolloutStatus)
-      else if (span === undefined && lane.seen !== SEEN.full) return undefined
+    for (const cohort of cohorts.filter(({ reports }) => reports.size > 0)) {
+      if (hasSeen(cohort, span?.first ?? (await this.#lastChange(cohort))))
+        onStatus(cohort.directory, statusOf(cohort, otherCohorts(cohort, all)) as RolloutStatus)
+      else if (span === undefined && cohort.seen !== SEEN.full) return undefined
     }
-    this.#wasHeard ||= outcome?.kind !== 'deserted'
-    if (!this.#wasHeard) return { kind: 'unheard' }
-    const index = Math.max(...lanes.map(({ state }) => state?.target.index ?? 0))
+    this.#hadParticipants ||= outcome?.kind !== 'deserted'
+    if (!this.#hadParticipants) return { kind: 'unheard' }
+    const index = Math.max(...cohorts.map(({ state }) => state?.target.index ?? 0))
     if (index > this.#checkedIndex || outcome?.kind === 'done' || outcome?.kind === 'failed') {
       if ((await isReplaced?.()) === true) return { kind: 'replaced', group }
       this.#checkedIndex = index
     }
     this.#wasDone = outcome?.kind === 'done'
-    if (outcome?.kind !== 'blocked' && outcome?.kind !== 'deserted') this.#movingMs = performance.now()
-    else if (performance.now() < this.#movingMs + OBSTACLE_MS) return undefined
+    if (outcome?.kind !== 'blocked' && outcome?.kind !== 'deserted') this.#unblockedAtMs = performance.now()
+    else if (performance.now() < this.#unblockedAtMs + OBSTACLE_MS) return undefined
     return outcome?.kind === 'done' ? outcome : outcome && { ...outcome, group }
   }
 
@@ -176,7 +195,7 @@ class GroupProgress {
       let index = 0
       for (const path of sharedPaths(state, this.#applied)) {
         const event = await newestChange(this.#client, path, { except: state.live, signal: this.#options.signal })
-        if (event !== undefined && hears(state, event.node.key ?? '/', this.#applied))
+        if (event !== undefined && followsKey(state, event.node.key ?? '/', this.#applied))
           index = Math.max(index, indexOf(event))
       }
       this.#lastChanges.set(directory, index)
@@ -185,20 +204,20 @@ class GroupProgress {
   }
 }
 
-function concerns(change: Change, { state }: Cohort): boolean {
+function affects(change: PlannedChange, { state }: Cohort): boolean {
   return (
     state !== undefined &&
-    (change.keys?.some((key) => hears(state, key, change)) ?? sharedPaths(state, change).length > 0)
+    (change.keys?.some((key) => followsKey(state, key, change)) ?? sharedPaths(state, change).length > 0)
   )
 }
 
-function sharedPaths({ paths }: RolloutState, { prefix }: Change): readonly string[] {
+function sharedPaths({ paths }: RolloutState, { prefix }: PlannedChange): readonly string[] {
   return paths.some((path) => isWithin(path, prefix)) ? [prefix] : paths.filter((path) => isWithin(prefix, path))
 }
 
-/** A path hears of hidden keys only if a shape at it or above it names them. */
-function hears({ paths, live }: RolloutState, key: string, { prefix }: Change): boolean {
-  const isHeard = (path: string): boolean =>
+/** A followed path includes a hidden key only if a shape at or above that path names the key. */
+function followsKey({ paths, live }: RolloutState, key: string, { prefix }: PlannedChange): boolean {
+  const isFollowedBy = (path: string): boolean =>
     isWithin(path, key) && (isWithin(prefix, path) || !key.includes('/_', path.length - 1))
-  return paths.some(isHeard) && !live.some((path) => isWithin(path, key))
+  return paths.some(isFollowedBy) && !live.some((path) => isWithin(path, key))
 }

@@ -1,7 +1,5 @@
 /**
- * The keys as one copy sees them: configuration of the version that it was given, and service instances as they are now.
- *
- * Owns: which key is which.
+ * The keys as one participant sees them: the configuration comes from its assigned version, and service instances are always current.
  */
 import { isWithin } from '../../document/node.ts'
 import { type KeyValuePairs, settingsOf, type VersionSettings } from '../../rollout/settings.ts'
@@ -9,22 +7,22 @@ import type { AgentLog } from '../log.ts'
 import type { Snapshot } from '../render/feed.ts'
 import type { KeySource } from '../render/key-source.ts'
 import { LastGoodKeys } from '../render/last-good.ts'
-import type { Newest } from './ports.ts'
+import type { NewestVersion } from './ports.ts'
 
-/** Registrator writes instances there without a TTL. */
+/** Registrator writes instances below these paths without a TTL. */
 const INSTANCE_PATHS = ['/services', '/skydns']
 const READER = 'group'
 
 export class StagedKeys implements KeySource {
-  /** The followed paths that may hold configuration, and the parts of them that do not. */
+  /** The followed paths that may hold configuration. `live` lists the parts of them that bypass rollouts. */
   readonly paths: readonly string[]
   readonly live: readonly string[]
   settings: VersionSettings | undefined
-  /** The program is being brought to these settings. */
+  /** The program is being switched to `settings`. */
   isSwitching = false
   readonly #keys: KeySource
   readonly #stagesExpiring: boolean
-  /** A store that has lost a path has not changed it. */
+  /** Keeps a path that the store has lost from counting as a change. */
   readonly #lastGood: LastGoodKeys
   readonly #last = new Map<string, Snapshot>()
 
@@ -48,7 +46,7 @@ export class StagedKeys implements KeySource {
   }
 
   snapshot(path: string): Snapshot | undefined {
-    const now = this.#present(path)
+    const now = this.#readOrLast(path)
     if (now === undefined || !this.paths.includes(path)) return now
     const staged = this.settings?.values.get(path)
     if (staged === undefined) return undefined
@@ -59,8 +57,8 @@ export class StagedKeys implements KeySource {
     return { ...now, values, missing: now.missing && values.size === 0 }
   }
 
-  /** Undefined while any path cannot be read. */
-  newest(): Newest | undefined {
+  /** Returns undefined while any path cannot be read. */
+  newest(): NewestVersion | undefined {
     const values = new Map<string, KeyValuePairs>()
     let index = 0
     try {
@@ -76,8 +74,8 @@ export class StagedKeys implements KeySource {
     return { settings: settingsOf(values), index }
   }
 
-  /** The way back has to work while the store is being read again, or refuses the login. */
-  #present(path: string): Snapshot | undefined {
+  /** A rollback must work even while the store is being read again, or rejects the login. */
+  #readOrLast(path: string): Snapshot | undefined {
     try {
       return this.#read(path) ?? this.#last.get(path)
     } catch (error) {
@@ -95,7 +93,7 @@ export class StagedKeys implements KeySource {
   }
 }
 
-/** The keys that wait for a turn. */
+/** The keys that are rolled out, as opposed to live keys. */
 export function stagedPairs(now: Snapshot, live: readonly string[], stagesExpiring: boolean): KeyValuePairs {
   return [...now.values].filter(([key]) => !isLive(key, now, live, stagesExpiring))
 }
@@ -104,7 +102,7 @@ function isLive(key: string, { expiring }: Snapshot, live: readonly string[], st
   return (!stagesExpiring && expiring?.has(key) === true) || live.some((path) => isWithin(path, key))
 }
 
-/** A path that waits for no turn, and that a reader of `paths` sees a part of. */
-export function livePathAmong(paths: readonly string[], exempt: readonly string[]): string | undefined {
+/** Returns a path that bypasses rollouts and overlaps one of `paths`. */
+export function findLivePath(paths: readonly string[], exempt: readonly string[]): string | undefined {
   return [...INSTANCE_PATHS, ...exempt].find((one) => paths.some((path) => isWithin(one, path) || isWithin(path, one)))
 }

@@ -1,10 +1,13 @@
-/** Retries a request until the signal aborts: an election is no reason to give up. */
+/** Retries a request until the signal aborts, so that a leader election does not fail it. */
 import { ClientError } from '../../client/errors.ts'
 import { pause } from '../../platform/backoff.ts'
 
 const PAUSE_MS = 200
 
-/** Not p-retry, which rejects a success that arrives after the abort. A revert that took effect would be reported as failed. */
+/**
+ * This does not use p-retry, which rejects a success that arrives after the abort. A revert that took effect would then be reported as
+ * failed.
+ */
 export async function withRetry<T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> {
   for (; ; await pause(PAUSE_MS, signal)) {
     signal.throwIfAborted()

@@ -6,7 +6,7 @@ import { RenderError } from '../render/errors.ts'
 import type { FeedSource } from '../render/feed.ts'
 import { targetsChild } from '../render/reload.ts'
 import { SYSTEM_RESOLVER } from '../render/system-resolver.ts'
-import { livePathAmong } from '../rollout/staged-keys.ts'
+import { findLivePath } from '../rollout/staged-keys.ts'
 import type { Configuration, ConfigurationOptions } from './configuration.ts'
 
 /** @param live Paths that wait for no turn, beside service instances. @throws RenderError if the program could not run safely with them. */
@@ -14,7 +14,7 @@ export function readTemplates(directory: string, live: readonly string[], hasRel
   const found = readDirectory({ directory, prefix: '', wait: undefined, hasCommand: true })
   if (found.broken[0] !== undefined) throw found.broken[0].error
   for (const { name, keys, reload } of found.resources) {
-    const path = livePathAmong(keys, live)
+    const path = findLivePath(keys, live)
     if (path === undefined || hasReloadSignal || reload.signal !== undefined || !targetsChild(reload)) continue
     throw new RenderError(
       'MUSTER_RENDER_CONFIG',

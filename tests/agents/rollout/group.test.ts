@@ -4,8 +4,8 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Debounce } from '../../../src/agents/render/debounce.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import { PathFollower } from '../../../src/agents/render/follower.ts'
-import { readLanes } from '../../../src/agents/rollout/archive.ts'
-import { Group } from '../../../src/agents/rollout/group.ts'
+import { RolloutGroup } from '../../../src/agents/rollout/group.ts'
+import { readCohorts } from '../../../src/agents/rollout/version-reader.ts'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { statusesOf } from '../../../src/rollout/status.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
@@ -17,7 +17,7 @@ async function startCopy(supervisor, refresh = async () => {}, problem = () => {
   const follower = new PathFollower(new DocumentSource(client, log), log)
   await follower.follow(new Set(['/app']))
   const times = { settleMs: 0, ttlSeconds: 15, wait: { minMs: 50, maxMs: 50 } }
-  const group = new Group({ ...times, supervisor, client, log, group: 'web', name: 'a', share: 1, live: [] })
+  const group = new RolloutGroup({ ...times, supervisor, client, log, group: 'web', name: 'a', share: 1, live: [] })
   onTestFinished(async () => {
     await group.close()
     await follower.close()
@@ -55,7 +55,7 @@ test('the error for which a version is refused reaches the log, and not the stor
     problem = isOnTrial ? 'check_cmd said Zq9' : undefined
   }
   const { client, log } = await startCopy(supervisor, refresh, () => problem)
-  const status = async () => statusesOf(await readLanes(client, 'web'))[0]
+  const status = async () => statusesOf(await readCohorts(client, 'web'))[0]
   await expect.poll(status).toMatchObject({ phase: 'done', updated: 1 })
   await client.set('/app/value', 'bad')
   await expect.poll(status).toMatchObject({ failure: { reason: expect.stringContaining('see the log') } })
@@ -72,7 +72,7 @@ test.for([
   if (program !== undefined) await supervisor.start()
   const reload = Promise.withResolvers()
   const { client } = await startCopy(supervisor, () => reload.promise)
-  const status = async () => statusesOf(await readLanes(client, 'web'))[0]
+  const status = async () => statusesOf(await readCohorts(client, 'web'))[0]
 
   await expect.poll(async () => (await status())?.copies[0].version).toBeDefined()
   expect(await status()).toMatchObject({ phase: 'rolling', updated: 0 })

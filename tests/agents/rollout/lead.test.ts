@@ -1,6 +1,6 @@
 /** What a lead leaves in the store. */
 import { expect, onTestFinished, test } from 'vitest'
-import { Lead } from '../../../src/agents/rollout/lead.ts'
+import { Coordinator } from '../../../src/agents/rollout/coordinator.ts'
 import { keysOf, ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
 import { settingsOf } from '../../../src/rollout/settings.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
@@ -23,7 +23,7 @@ test('the values of a change leave the store though it was taken back between tw
   const program = { settled, newest: () => now }
   await client.set(values('left-over'), 'shows when the first sweep is done')
   const options = { client, log, program, group: 'web', name: 'a', paths: ['/app'], live: [], share: 1, ttlSeconds: 15 }
-  const lead = new Lead(options, LANE, () => undefined)
+  const lead = new Coordinator(options, LANE, () => undefined)
   onTestFinished(() => lead.close())
   await expect.poll(stored).toEqual([good])
 
@@ -41,7 +41,7 @@ async function leading() {
   let now: { index: number } | undefined
   const program = { settled: () => now, newest: () => now }
   const options = { client, log, program, group: 'web', name: 'a', paths: ['/app'], live: [], share: 1, ttlSeconds: 15 }
-  const lead = new Lead(options, LANE, () => undefined)
+  const lead = new Coordinator(options, LANE, () => undefined)
   onTestFinished(() => lead.close())
   const read = (values) => {
     const pairs = values.split(' ').map((value, at) => [`/app/${at}`, value])

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { GoodFiles } from '../../../src/agents/render/good-files.ts'
-import { Trials } from '../../../src/agents/rollout/trials.ts'
+import { TrialRunner } from '../../../src/agents/rollout/trial-runner.ts'
 import { NEVER_MS } from '../../support/eventually.ts'
 
 test('a copy refuses nothing more once the unconfirmed version that it went back to fails too', async () => {
@@ -18,11 +18,15 @@ test('a copy refuses nothing more once the unconfirmed version that it went back
   }
   const over = new AbortController()
   onTestFinished(() => over.abort())
-  const trials = new Trials({ name: 'a', program, settleMs: 0, log: { ...SILENT, error() {} } }, over.signal, () => {})
+  const trials = new TrialRunner(
+    { name: 'a', program, settleMs: 0, log: { ...SILENT, error() {} } },
+    over.signal,
+    () => {},
+  )
   const take = async (id, round) => {
     const state = { round, good: { id: 'one' }, target: { id } }
     trials.observe(state)
-    trials.takeTurn(state, { id })
+    trials.startUpdate(state, { id })
     await expect.poll(() => trials.report.trying).toBeUndefined()
   }
   trials.start({ good: { id: 'one' } })
@@ -31,7 +35,7 @@ test('a copy refuses nothing more once the unconfirmed version that it went back
   await take('three', 3)
   await take('four', 4)
   expect(trials.report).toMatchObject({ runs: 'two', unhealthy: expect.any(String), abstains: 'four' })
-  trials.tend()
+  trials.monitor()
   await expect.poll(() => trials.report).toMatchObject({ runs: 'one', trying: undefined })
   expect(trials.report.refused).toBeUndefined()
 })
@@ -49,11 +53,11 @@ test('a sick copy whose trial is accepted stays busy until the restart for that 
   }
   const over = new AbortController()
   onTestFinished(() => over.abort())
-  const trials = new Trials({ name: 'a', program, settleMs: 0, log: SILENT }, over.signal, () => {})
+  const trials = new TrialRunner({ name: 'a', program, settleMs: 0, log: SILENT }, over.signal, () => {})
   const state = { round: 2, good: { id: 'one' }, target: { id: 'two' } }
   trials.start({ good: { id: 'one' } })
   trials.observe(state)
-  trials.takeTurn(state, { id: 'two' })
+  trials.startUpdate(state, { id: 'two' })
   trials.observe({ ...state, round: 3, good: state.target, isAccepted: true })
   trials.abort()
   await new Promise(setImmediate)

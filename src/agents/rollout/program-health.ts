@@ -1,15 +1,18 @@
-/** Whether a program works, apart from any trial. It changes only on evidence, so a restart neither cures a copy nor makes it sick. */
+/**
+ * Tracks whether a program works, independently of any trial. The state changes only on evidence, so a restart alone makes a participant
+ * neither healthy nor unhealthy.
+ */
 import type { ProgramVitals } from '../../lifecycle/types.ts'
 import { type PublicReason, publicReason, trustedReason } from '../../platform/public-reason.ts'
 
-/** Without a check, a new program counts as healthy after so long, or after the settle time if that is shorter. */
-const YOUNG_MS = 3_000
+/** Without a check, a new program counts as healthy after this time, or after the settle time if that is shorter. */
+const UPTIME_MS_MIN = 3_000
 
-export class Condition {
+export class ProgramHealth {
   isStarting = true
-  /** Why it does not work. */
+  /** Why the program does not work. */
   reason: PublicReason | undefined
-  /** It has exited by itself, and has not lasted for the settle time since. */
+  /** The program has exited by itself, and has not stayed up for the settle time since. */
   hasCrashed = false
   hasWorked = false
   #sinceMs = 0
@@ -23,9 +26,9 @@ export class Condition {
     return this.reason === undefined ? 0 : performance.now() - this.#sinceMs
   }
 
-  /** The supervisor words `exit` itself, and its `output` is the public reason of a check. */
+  /** `exit` and `output` are safe to publish: the supervisor writes `exit` itself, and `output` is the public reason of a check. */
   update({ upMs, exit, check, output = '' }: ProgramVitals): void {
-    const neededMs = this.hasCrashed ? this.#settleMs : Math.min(this.#settleMs, check === 'none' ? YOUNG_MS : 0)
+    const neededMs = this.hasCrashed ? this.#settleMs : Math.min(this.#settleMs, check === 'none' ? UPTIME_MS_MIN : 0)
     this.hasCrashed ||= exit !== undefined
     if (exit !== undefined) this.fail(trustedReason(exit))
     else if (check === 'failing') this.fail(publicReason`the health check failed: ${trustedReason(output)}`)

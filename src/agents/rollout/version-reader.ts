@@ -1,4 +1,4 @@
-/** Reads the lanes of a group, and the versions that they name. */
+/** Reads the cohorts of a group, and the stored versions that they refer to. */
 import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
 import { type CohortResult, changesBetween, type KeyChanges } from '../../rollout/confirmed-values.ts'
@@ -6,11 +6,11 @@ import { refusalIn, versionsOf } from '../../rollout/decide.ts'
 import { type Cohort, cohortsInListing, keysOf, ROLLOUTS_DIR, type Version } from '../../rollout/records.ts'
 import { loadSettings, type VersionSettings } from '../../rollout/settings.ts'
 
-/** Remembers at most three versions of each lane. Its methods throw ClientError. */
-export class Archive {
+/** Caches at most three versions for each cohort. Its methods throw ClientError. */
+export class VersionReader {
   readonly #client: Keys
   readonly #signal: AbortSignal
-  readonly #lanes = new Map<
+  readonly #cache = new Map<
     string,
     { readonly round: number; readonly versions: ReadonlyMap<string, VersionSettings | undefined> }
   >()
@@ -20,35 +20,35 @@ export class Archive {
     this.#signal = signal
   }
 
-  /** Undefined: the version was too large to be stored, or the lane has moved on and no longer names it. */
-  async settings(lane: Cohort, id: string): Promise<VersionSettings | undefined> {
-    const { directory, state: { round = 0 } = {} } = lane
-    if (this.#lanes.get(directory)?.round !== round) {
+  /** Returns undefined if the version was too large to store, or the cohort no longer refers to it. */
+  async settings(cohort: Cohort, id: string): Promise<VersionSettings | undefined> {
+    const { directory, state: { round = 0 } = {} } = cohort
+    if (this.#cache.get(directory)?.round !== round) {
       const stored = await readValues(this.#client, directory, this.#signal)
-      const versions = new Map(versionsOf(lane).map((one) => [one, loadSettings(stored, directory, one)]))
-      this.#lanes.set(directory, { round, versions })
+      const versions = new Map(versionsOf(cohort).map((one) => [one, loadSettings(stored, directory, one)]))
+      this.#cache.set(directory, { round, versions })
     }
-    return this.#lanes.get(directory)?.versions.get(id)
+    return this.#cache.get(directory)?.versions.get(id)
   }
 
-  /** Against the last good version. */
-  async changes(lane: Cohort, { id }: Version): Promise<KeyChanges> {
-    if (lane.state === undefined || lane.state.good.id === id) return []
-    const [before, after] = [await this.settings(lane, lane.state.good.id), await this.settings(lane, id)]
+  /** The changes of a version relative to the last good version. */
+  async changes(cohort: Cohort, { id }: Version): Promise<KeyChanges> {
+    if (cohort.state === undefined || cohort.state.good.id === id) return []
+    const [before, after] = [await this.settings(cohort, cohort.state.good.id), await this.settings(cohort, id)]
     return before && after ? changesBetween(before, after) : []
   }
 
-  async verdicts(lanes: readonly Cohort[]): Promise<readonly CohortResult[]> {
-    for (const known of this.#lanes.keys())
-      if (!lanes.some(({ directory }) => directory === known)) this.#lanes.delete(known)
+  async results(cohorts: readonly Cohort[]): Promise<readonly CohortResult[]> {
+    for (const known of this.#cache.keys())
+      if (!cohorts.some(({ directory }) => directory === known)) this.#cache.delete(known)
     const all: CohortResult[] = []
-    for (const lane of lanes) {
-      const { directory, state, stateIndex } = lane
-      const good = state && (await this.settings(lane, state.good.id))
+    for (const cohort of cohorts) {
+      const { directory, state, stateIndex } = cohort
+      const good = state && (await this.settings(cohort, state.good.id))
       if (state === undefined || good === undefined) continue
-      const refusal = refusalIn(lane)
-      const settings = refusal && (await this.settings(lane, refusal.version.id))
-      // An index from the future is that of another cluster.
+      const refusal = refusalIn(cohort)
+      const settings = refusal && (await this.settings(cohort, refusal.version.id))
+      // An index above the state's own index comes from another cluster.
       const index = state.good.index > stateIndex ? 0 : state.good.index
       all.push({
         directory,
@@ -63,7 +63,7 @@ export class Archive {
   }
 }
 
-/** The keys in which a lane keeps its versions. @throws ClientError */
+/** Reads the keys in which a cohort stores its versions. @throws ClientError */
 export async function readValues(
   client: Keys,
   directory: string,
@@ -73,8 +73,8 @@ export async function readValues(
   return new Map(nodes.map(({ key = '', value = '' }) => [key, value]))
 }
 
-/** @param group Undefined: all. @throws ClientError */
-export async function readLanes(
+/** @param group Undefined reads all groups. @throws ClientError */
+export async function readCohorts(
   client: Keys,
   group: string | undefined,
   signal?: AbortSignal,

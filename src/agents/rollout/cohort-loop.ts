@@ -1,7 +1,7 @@
 /**
- * Follows keys of a group, and acts on them again and again.
+ * Follows the keys of a group, and calls a reconcile function when they change and at regular intervals.
  *
- * Owns: when to look, and that no failure ends the loop. A transaction that is refused only means that somebody else was first.
+ * No failure ends the loop. A failed transaction condition only means that another participant wrote first.
  */
 
 import { ApiError, ClientError } from '../../client/errors.ts'
@@ -12,21 +12,21 @@ import { backoffMs, pause } from '../../platform/backoff.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import { Sleeper } from '../../platform/sleeper.ts'
 import { type Cohort, describePermissions, parseCohort, parseCohorts } from '../../rollout/records.ts'
-import type { CopyOptions } from './ports.ts'
+import type { ParticipantOptions } from './ports.ts'
 
-/** Between two looks. A lead reads all reports and keys at each, so it must not look for each of their changes. */
-const REST_MS = { min: 20, factor: 10, max: 1_000 } as const
+/** The pause between two reconciliations. A coordinator reads all reports and keys each time, so it must not run for every change. */
+const PAUSE_MS = { min: 20, factor: 10, max: 1_000 } as const
 const RETRY_MS_MAX = 10_000
 
-export class LaneLoop {
-  readonly #options: CopyOptions
+export class CohortLoop {
+  readonly #options: ParticipantOptions
   readonly #directory: string
   readonly #alarm = new Sleeper()
   readonly #views = new Map<string, View>()
-  #lanes: readonly Cohort[] | undefined
+  #cohorts: readonly Cohort[] | undefined
   #problem = ''
 
-  constructor(options: CopyOptions, directory: string) {
+  constructor(options: ParticipantOptions, directory: string) {
     this.#options = options
     this.#directory = directory
   }
@@ -35,40 +35,40 @@ export class LaneLoop {
     this.#alarm.wake()
   }
 
-  /** Until the signal aborts. Never rejects. @param look Gets its own lane and the others. */
+  /** Runs until the signal aborts. Never rejects. @param reconcile Receives this cohort and the group's other cohorts. */
   async run(
     paths: readonly string[],
-    look: (lane: Cohort, others: readonly Cohort[]) => Promise<void>,
+    reconcile: (cohort: Cohort, others: readonly Cohort[]) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
     signal.addEventListener('abort', () => this.poke(), { once: true })
     const following = this.#follow(paths, signal)
     while (!signal.aborted) {
       const beganMs = performance.now()
-      const [lane, ...others] = this.#read()
-      const looking = lane && look(lane, others)
-      // Up to its first request, a look only computes.
+      const [cohort, ...others] = this.#read()
+      const reconciling = cohort && reconcile(cohort, others)
+      // This measures CPU time only: `reconcile` runs synchronously up to its first request.
       const busyMs = performance.now() - beganMs
       try {
-        await looking
-        if (lane !== undefined) this.#problem = ''
+        await reconciling
+        if (cohort !== undefined) this.#problem = ''
       } catch (error) {
-        if (!signal.aborted) this.#say(error)
+        if (!signal.aborted) this.#logError(error)
       }
-      await pause(Math.min(REST_MS.max, REST_MS.min + REST_MS.factor * busyMs), signal)
-      await this.#alarm.sleepUntil(performance.now() + Math.min(REST_MS.max, this.#options.ttlSeconds * 200))
+      await pause(Math.min(PAUSE_MS.max, PAUSE_MS.min + PAUSE_MS.factor * busyMs), signal)
+      await this.#alarm.sleepUntil(performance.now() + Math.min(PAUSE_MS.max, this.#options.ttlSeconds * 200))
     }
     await following
   }
 
-  /** Its own lane first. Empty before the first answer. */
+  /** Returns all cohorts, this one first. The list is empty until the store has responded. */
   #read(): readonly Cohort[] {
     if (this.#views.size === 0) return []
-    this.#lanes ??= parseCohorts(
+    this.#cohorts ??= parseCohorts(
       [...this.#views.values()].flatMap(({ nodes }) => [...nodes.values()].filter(({ dir }) => !dir)),
     )
-    const own = this.#lanes.find(({ directory }) => directory === this.#directory) ?? parseCohort(this.#directory, [])
-    return [own, ...this.#lanes.filter((lane) => lane !== own)]
+    const own = this.#cohorts.find(({ directory }) => directory === this.#directory) ?? parseCohort(this.#directory, [])
+    return [own, ...this.#cohorts.filter((cohort) => cohort !== own)]
   }
 
   async #follow(paths: readonly string[], signal: AbortSignal): Promise<void> {
@@ -77,19 +77,19 @@ export class LaneLoop {
       try {
         for await (const views of streams.followTogether(paths, { quorum: true, signal })) {
           for (const [path, view] of views) this.#views.set(path, view)
-          this.#lanes = undefined
+          this.#cohorts = undefined
           this.poke()
         }
       } catch (error) {
-        if (!signal.aborted) this.#say(error)
+        if (!signal.aborted) this.#logError(error)
       }
       await pause(backoffMs(failures, RETRY_MS_MAX), signal)
     }
   }
 
-  #say(error: unknown): void {
+  #logError(error: unknown): void {
     const { group, log } = this.#options
-    // The agent says itself when the store does not answer.
+    // The agent itself logs when the store is unreachable.
     if (error instanceof TxnError || (error instanceof ClientError && error.retriable && !(error instanceof ApiError)))
       return
     let problem = messageOf(error)
