@@ -8,7 +8,7 @@ import { resolveService } from '../../../src/agents/register/service.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import { PathFollower } from '../../../src/agents/render/follower.ts'
 import { findLivePath } from '../../../src/agents/rollout/staged-keys.ts'
-import { Configuration } from '../../../src/agents/run/configuration.ts'
+import { ProgramConfiguration } from '../../../src/agents/run/configuration.ts'
 import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
 import { SharedStream } from '../../../src/agents/run/shared-stream.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
@@ -126,7 +126,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   })
   const hasLogin = loginName(connection) !== undefined
   const options = { supervisor, group, prefixes, optional, upcase, wait, baseEnv, reloadSignal, hasLogin, cache, log }
-  const configuration = new Configuration(options)
+  const configuration = new ProgramConfiguration(options)
   const source = new DocumentSource(streams, log)
   if (directory !== undefined) await templates?.followTemplates(directory, source, configuration, options)
   else {

@@ -1,8 +1,8 @@
 /**
- * The variables and the files of one program, as one configuration.
+ * Delivers the environment variables and the files of one program as a single configuration.
  *
- * A version reaches the program with one restart or one reload, after all files are written. A restart happens only in the copy's turn:
- * at any other time all copies would have the same reason for it.
+ * A version reaches the program with one restart or one reload, after all files are written. A restart happens only in the participant's
+ * update slot. At any other time all participants would restart at once, for the same reason.
  */
 
 import { isDeepStrictEqual } from 'node:util'
@@ -15,17 +15,17 @@ import type { KeyConsumer, KeySource, Stager } from '../render/key-source.ts'
 import type { StateCache } from '../state-cache.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 
-type Variables = Readonly<Record<string, string>>
+type EnvVariables = Readonly<Record<string, string>>
 
 export interface ConfigurationOptions {
   readonly supervisor: Supervisor
   readonly group: Stager
   readonly prefixes: readonly string[]
-  /** Those of them that need not exist. */
+  /** The prefixes that need not exist. */
   readonly optional: readonly string[]
   readonly upcase: boolean
   readonly wait: DebounceWait
-  /** What the program has beside the keys, which win. */
+  /** The program's other environment variables. Variables from keys override them. */
   readonly baseEnv: () => NodeJS.ProcessEnv
   /** Sent when a file has changed. Undefined: the program is restarted. */
   readonly reloadSignal: NodeJS.Signals | undefined
@@ -34,7 +34,7 @@ export interface ConfigurationOptions {
   readonly log: Log
 }
 
-export class Configuration implements Stager, KeyConsumer {
+export class ProgramConfiguration implements Stager, KeyConsumer {
   readonly lastGood = {
     trust: (isGood: boolean): void => {
       for (const part of [this.#env, this.#files]) part?.lastGood.trust(isGood)
@@ -44,18 +44,18 @@ export class Configuration implements Stager, KeyConsumer {
   readonly #env: EnvFollower
   #files: KeyConsumer | undefined
   #hasFiles = false
-  #variables: Variables | undefined
-  /** Those of the last version that reached the program. Undefined: it has not started. */
-  #delivered: Variables | undefined
-  /** What changed files still ask for. */
-  readonly #owed = new Set<NodeJS.Signals | 'restart'>()
+  #variables: EnvVariables | undefined
+  /** The variables of the last version that reached the program. Undefined until the program has started. */
+  #delivered: EnvVariables | undefined
+  /** The signals or the restart that changed files still require. */
+  readonly #pendingActions = new Set<NodeJS.Signals | 'restart'>()
   #isSwitching = false
   #refreshes = 0
-  #refusal: string | undefined
+  #deliveryError: string | undefined
 
   constructor(options: ConfigurationOptions) {
     this.#options = options
-    const onChange = async (variables: Variables): Promise<void> => {
+    const onChange = async (variables: EnvVariables): Promise<void> => {
       this.#variables = variables
       await this.#startIfComplete()
     }
@@ -63,14 +63,14 @@ export class Configuration implements Stager, KeyConsumer {
   }
 
   get problem(): string | undefined {
-    return this.#files?.problem ?? this.#env.problem ?? this.#refusal
+    return this.#files?.problem ?? this.#env.problem ?? this.#deliveryError
   }
 
   get failedTemplate(): KeyConsumer['failedTemplate'] {
     return this.#files?.failedTemplate
   }
 
-  /** Call it once. @param paths Those of the files, and the prefixes. */
+  /** Call this once. @param paths The paths that the files use, and the prefixes. */
   stage(follower: PathFollower, paths: readonly string[], files?: KeyConsumer): KeySource {
     const { group, supervisor } = this.#options
     this.#files = files
@@ -80,36 +80,36 @@ export class Configuration implements Stager, KeyConsumer {
     return keys
   }
 
-  /** Every file has been written once. */
+  /** Call this when every file has been written once. */
   async filesReady(): Promise<void> {
     this.#hasFiles = true
     await this.#startIfComplete()
   }
 
-  /** As `ReloadPorts.notifyChild`. */
+  /** Implements `ReloadPorts.notifyChild`. */
   async fileChanged(signal = this.#options.reloadSignal): Promise<boolean> {
     const { supervisor, log } = this.#options
     if (!supervisor.isRunning) return false
     if (!this.#isSwitching && signal !== undefined) return supervisor.reload(signal)
     if (!this.#isSwitching)
       log.warn({}, 'a file has changed outside a rollout: the program reads it at its next restart')
-    this.#owed.add(signal ?? 'restart')
+    this.#pendingActions.add(signal ?? 'restart')
     return true
   }
 
   async refresh(isOnTrial = false): Promise<void> {
-    this.#refusal = undefined
+    this.#deliveryError = undefined
     this.#isSwitching = true
     const refresh = ++this.#refreshes
     await Promise.all([this.#files?.refresh(), this.#env.refresh()])
-    // The way back may overtake a trial.
+    // A rollback may have started while this trial was being applied.
     if (refresh !== this.#refreshes) return
     this.#isSwitching = false
     if (this.#delivered === undefined) return this.#startIfComplete()
-    // The way back is taken even if a part of it fails.
+    // A rollback is delivered even if a part of it fails.
     if (isOnTrial && this.problem !== undefined) return
     await this.#deliver().catch((error: unknown) => {
-      this.#refusal = messageOf(error)
+      this.#deliveryError = messageOf(error)
     })
   }
 
@@ -120,10 +120,11 @@ export class Configuration implements Stager, KeyConsumer {
 
   async #deliver(): Promise<void> {
     const { supervisor, baseEnv, reloadSignal, log } = this.#options
-    const signals = [...this.#owed].filter((one) => one !== 'restart')
+    const signals = [...this.#pendingActions].filter((one) => one !== 'restart')
     const isReloaded = reloadSignal !== undefined && signals.length > 0
-    const restarts = this.#owed.has('restart') || (!isReloaded && !isDeepStrictEqual(this.#variables, this.#delivered))
-    this.#owed.clear()
+    const restarts =
+      this.#pendingActions.has('restart') || (!isReloaded && !isDeepStrictEqual(this.#variables, this.#delivered))
+    this.#pendingActions.clear()
     this.#delivered = this.#variables
     supervisor.env = { ...baseEnv(), ...this.#variables }
     if (restarts) {

@@ -1,4 +1,7 @@
-/** The registration of the program under `muster run`. The agent runs no check of its own: the supervisor's one check decides. */
+/**
+ * Registers the program under `muster run` as a service instance. The agent runs no health check of its own, and relies on the
+ * supervisor's.
+ */
 import type { AnnounceSettings } from '../../catalog/settings.ts'
 import { type AgentLog, SILENT } from '../log.ts'
 import { Agent } from '../register/agent.ts'
@@ -11,7 +14,7 @@ import type { SharedStream } from './shared-stream.ts'
 export interface OwnInstanceOptions {
   readonly client: KeysClient
   readonly streams: SharedStream
-  /** Undefined: it is a worker. */
+  /** Undefined for a worker, which registers no service. */
   readonly service: Service | undefined
   readonly settings: AnnounceSettings
   readonly shutdownMs: number
@@ -20,7 +23,7 @@ export interface OwnInstanceOptions {
 
 export class OwnInstance implements Disposable {
   readonly agent: Agent
-  /** For the supervisor. Its target moves with the machine's address. */
+  /** The check for the supervisor to run. Its target is updated when the machine's address changes. */
   readonly check: HealthCheck | undefined
   #service: Service | undefined
   readonly #stopWatching = watchAddresses(() => {
@@ -29,7 +32,7 @@ export class OwnInstance implements Disposable {
   })
 
   constructor({ client, streams, service, settings, shutdownMs, log }: OwnInstanceOptions) {
-    // A member that hangs must leave time to ask another before the program is stopped.
+    // If a member hangs, there must be time to try another before the program is stopped.
     const store = clientStore(client, () =>
       requestTimeoutMs(this.agent.isRemovingAddresses ? shutdownMs / 2 : settings.refreshMs),
     )
@@ -38,12 +41,15 @@ export class OwnInstance implements Disposable {
     this.check = service?.check && { ...service.check }
   }
 
-  /** Whether neither a drain nor the store keeps requests away. */
+  /** Whether the instance is registered in the store and not drained. */
   get isRoutable(): boolean {
     return this.agent.status.every(({ status, store }) => status !== 'draining' && store === 'registered')
   }
 
-  /** It has no address until the supervisor lists it. One that a killed predecessor has left is removed. */
+  /**
+   * Registers the instance without publishing its address until the supervisor lists it. An address left by a killed predecessor is
+   * removed.
+   */
   announce(): void {
     this.agent.override({ status: 'critical', reason: 'waiting for its configuration' })
     if (this.#service !== undefined)

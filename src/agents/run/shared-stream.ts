@@ -1,7 +1,8 @@
 /**
- * One stream for all that a process follows: its configuration, its group and its drains.
+ * Multiplexes everything that a process follows onto one stream: its configuration, its rollout group and its drains.
  *
- * When a reader comes or goes, all paths are read again. Readers must take a view without waiting for anything, since they hold up the others.
+ * When a subscriber is added or removed, all paths are read again. Subscribers must consume a view without waiting for anything, since they
+ * block the others.
  */
 
 import type { ClientError } from '../../client/errors.ts'
@@ -11,18 +12,18 @@ import { pause } from '../../platform/backoff.ts'
 import { scaledToHeap } from '../../platform/heap-scaling.ts'
 import type { FeedSource, FeedView } from '../render/feed.ts'
 
-/** Readers that come within this time begin one stream. */
-const GATHER_MS = 20
-/** Of one view. A rollout copies the configuration several times. */
+/** Subscribers that are added within this time cause only one restart of the stream. */
+const BATCH_DELAY_MS = 20
+/** The size limit of one view. A rollout copies the configuration several times. */
 const CHARS_MAX = scaledToHeap(128 * 1024 * 1024, 2)
 
-type Views = ReadonlyMap<string, FeedView>
+type ViewsByPath = ReadonlyMap<string, FeedView>
 
 export class SharedStream implements FeedSource {
   readonly get: FeedSource['get']
   readonly #client: FeedSource
-  readonly #readers = new Set<Reader>()
-  #over = new AbortController()
+  readonly #subscribers = new Set<StreamSubscriber>()
+  #abortController = new AbortController()
   #running: Promise<void> = Promise.resolve()
 
   constructor(client: FeedSource) {
@@ -34,57 +35,60 @@ export class SharedStream implements FeedSource {
     return this.#client.hasStreams
   }
 
-  /** As the client's, always with `quorum`. */
-  async *followTogether(paths: readonly string[], options: FollowTogetherOptions): AsyncGenerator<Views, void, void> {
-    const reader = new Reader(paths, options)
-    this.#readers.add(reader)
+  /** Like the client's `followTogether`, but always with `quorum`. */
+  async *followTogether(
+    paths: readonly string[],
+    options: FollowTogetherOptions,
+  ): AsyncGenerator<ViewsByPath, void, void> {
+    const subscriber = new StreamSubscriber(paths, options)
+    this.#subscribers.add(subscriber)
     this.#restart()
     try {
-      return yield* reader.views()
+      return yield* subscriber.views()
     } catch (error) {
       if (!(error instanceof NoStreams)) throw error
     } finally {
-      this.#readers.delete(reader)
+      this.#subscribers.delete(subscriber)
       this.#restart()
     }
     yield* this.#client.followTogether(paths, { ...options, charsMax: CHARS_MAX })
   }
 
   #restart(): void {
-    this.#over.abort()
-    this.#over = new AbortController()
-    const { signal } = this.#over
-    if (this.#readers.size > 0) this.#running = this.#running.then(() => this.#run(signal))
+    this.#abortController.abort()
+    this.#abortController = new AbortController()
+    const { signal } = this.#abortController
+    if (this.#subscribers.size > 0) this.#running = this.#running.then(() => this.#run(signal))
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    await pause(GATHER_MS, signal)
+    await pause(BATCH_DELAY_MS, signal)
     if (signal.aborted) return
-    const readers = [...this.#readers]
-    const paths = [...new Set(readers.flatMap((reader) => [...reader.paths]))]
+    const subscribers = [...this.#subscribers]
+    const paths = [...new Set(subscribers.flatMap((subscriber) => [...subscriber.paths]))]
     const onRefused = (path: string, error: ClientError): void => {
-      for (const reader of readers) reader.refuse(path, error)
+      for (const subscriber of subscribers) subscriber.refuse(path, error)
     }
     const options = { quorum: true, signal, onRefused, charsMax: CHARS_MAX }
-    let isAnew = true
+    let isRestart = true
     let failure: unknown
     try {
       for await (const views of this.#client.followTogether(paths, options)) {
-        await Promise.all(readers.map((reader) => reader.give(views, isAnew)))
-        isAnew = false
+        await Promise.all(subscribers.map((subscriber) => subscriber.deliver(views, isRestart)))
+        isRestart = false
       }
     } catch (error) {
       failure = error
     }
-    if (!signal.aborted) for (const reader of readers) reader.end(failure)
+    if (!signal.aborted) for (const subscriber of subscribers) subscriber.end(failure)
   }
 }
 
-class Reader {
-  /** Without those that were refused. */
+class StreamSubscriber {
+  /** Paths that the server has refused are removed. */
   readonly paths: Set<string>
   readonly #options: FollowTogetherOptions
-  #pending: { readonly views: Views; readonly taken: () => void } | undefined
+  #pending: { readonly views: ViewsByPath; readonly taken: () => void } | undefined
   #ended: { readonly error: unknown } | undefined
   #wake: () => void = () => {}
 
@@ -93,7 +97,7 @@ class Reader {
     this.#options = options
   }
 
-  async *views(): AsyncGenerator<Views, void, void> {
+  async *views(): AsyncGenerator<ViewsByPath, void, void> {
     const { signal } = this.#options
     const end = (): void => this.end()
     signal?.addEventListener('abort', end)
@@ -113,11 +117,11 @@ class Reader {
     }
   }
 
-  /** Resolves when the reader has taken its part. */
-  async give(all: Views, isAnew: boolean): Promise<void> {
+  /** Resolves when the subscriber has consumed its views. */
+  async deliver(all: ViewsByPath, isRestart: boolean): Promise<void> {
     const own = [...all].filter(([path]) => this.paths.has(path))
     if (own.length === 0 || this.#ended !== undefined) return
-    const views = new Map(own.map(([path, view]) => [path, isAnew ? { ...view, isRestart: isAnew } : view]))
+    const views = new Map(own.map(([path, view]) => [path, isRestart ? { ...view, isRestart } : view]))
     await new Promise<void>((taken) => {
       this.#pending = { views, taken }
       this.#wake()

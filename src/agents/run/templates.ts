@@ -1,4 +1,4 @@
-/** The templates of `muster run --confdir`. Loaded only if there are any, which saves the others their memory. */
+/** Renders the templates of `muster run --confdir`. This module is loaded only if there are templates, to save memory. */
 import process from 'node:process'
 import { RenderAgent } from '../render/agent.ts'
 import { type ResourceDirectory, readDirectory } from '../render/directory.ts'
@@ -7,9 +7,12 @@ import type { FeedSource } from '../render/feed.ts'
 import { targetsChild } from '../render/reload.ts'
 import { SYSTEM_RESOLVER } from '../render/system-resolver.ts'
 import { findLivePath } from '../rollout/staged-keys.ts'
-import type { Configuration, ConfigurationOptions } from './configuration.ts'
+import type { ConfigurationOptions, ProgramConfiguration } from './configuration.ts'
 
-/** @param live Paths that wait for no turn, beside service instances. @throws RenderError if the program could not run safely with them. */
+/**
+ * @param live Paths that bypass rollouts, in addition to service instances. @throws RenderError if the program could not run safely with
+ * the templates.
+ */
 export function readTemplates(directory: string, live: readonly string[], hasReloadSignal: boolean): ResourceDirectory {
   const found = readDirectory({ directory, prefix: '', wait: undefined, hasCommand: true })
   if (found.broken[0] !== undefined) throw found.broken[0].error
@@ -24,11 +27,11 @@ export function readTemplates(directory: string, live: readonly string[], hasRel
   return found
 }
 
-/** Until the program ends. */
+/** Keeps the files up to date until the program ends. */
 export function followTemplates(
   directory: ResourceDirectory,
   source: FeedSource,
-  configuration: Configuration,
+  configuration: ProgramConfiguration,
   { supervisor, prefixes, hasLogin, cache, log }: ConfigurationOptions,
 ): Promise<void> {
   const agent = new RenderAgent({
