@@ -7,7 +7,7 @@
 import { constants } from 'node:os'
 import process from 'node:process'
 import { isatty } from 'node:tty'
-import { Program, passSignal } from '../../../src/agents/supervisor/program.ts'
+import { forwardSignal, Program } from '../../../src/agents/supervisor/program.ts'
 import { marginMs } from '../../../src/client/coordination/kept-key.ts'
 import { queueDirectory } from '../../../src/client/coordination/queue.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
@@ -79,13 +79,13 @@ export class Waiting {
     const { tree, exited } = new Program({ argv: command, hasOwnGroup: !isatty(0) }, { ...process.env, ...env })
     // Ctrl-C on a terminal has reached the command already.
     this.#pass = (passed) => {
-      if (!isatty(0) || passed !== 'SIGINT') passSignal(tree, passed)
+      if (!isatty(0) || passed !== 'SIGINT') forwardSignal(tree, passed)
     }
     let killTimer: NodeJS.Timeout | undefined
     const end = (): void => {
-      passSignal(tree, 'SIGTERM')
+      forwardSignal(tree, 'SIGTERM')
       // The other half of the margin is for a machine that is slow to do it.
-      killTimer = setTimeout(() => passSignal(tree, 'SIGKILL'), marginMs(ttl) / 2)
+      killTimer = setTimeout(() => forwardSignal(tree, 'SIGKILL'), marginMs(ttl) / 2)
     }
     if (signal.aborted) end()
     else signal.addEventListener('abort', end, { once: true })
@@ -94,7 +94,7 @@ export class Waiting {
     clearTimeout(killTimer)
     signal.removeEventListener('abort', end)
     if (!signal.aborted) return status
-    passSignal(tree, 'SIGKILL')
+    forwardSignal(tree, 'SIGKILL')
     // Whoever was told to end does not begin again.
     if (this.#told !== undefined) this.#over.abort(new Interrupted(this.#told))
     return HELD_EXIT.lost

@@ -106,7 +106,7 @@ async function run(flags: EnvFlags, prefixes: readonly string[], argv: readonly 
   const connection = await connectionOf(flags)
   using signals = new Signals()
   signals.stop(supervisor, () => supervisor.force('SIGKILL'))
-  signals.on(PASSED_ON, (passed) => supervisor.pass(passed))
+  signals.on(PASSED_ON, (passed) => supervisor.forwardSignal(passed))
   await using cache = cacheOf(flags, 'env', prefixes, log, connection)
   const splayMs = isInGroup ? 0 : (flags.splay ?? 0)
   const env = new EnvFollower({ cache, prefixes, optional, isInGroup, upcase, splayMs, wait, onChange, log })

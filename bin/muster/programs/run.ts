@@ -13,7 +13,7 @@ import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
 import { SharedStream } from '../../../src/agents/run/shared-stream.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { agentListing, serviceVariables } from '../../../src/agents/supervisor/agent-listing.ts'
-import { passOnQuit } from '../../../src/agents/supervisor/quit-signal.ts'
+import { forwardQuitSignal } from '../../../src/agents/supervisor/quit-signal.ts'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { serviceName } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
@@ -90,10 +90,10 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   stack.defer(async () => void (await supervisor.stop()))
   // Wrappers and process groups can deliver TERM twice. Only a person repeats Ctrl-C.
   signals.stop(supervisor, (signal) => signal === 'SIGINT' && supervisor.force('SIGKILL'))
-  signals.on(PASSED_ON, (signal) => supervisor.pass(signal))
+  signals.on(PASSED_ON, (signal) => supervisor.forwardSignal(signal))
   const socketPath = await openReports(stack, flags, instance.agent, supervisor, log)
   if (service !== undefined) {
-    signals.on(['SIGQUIT'], () => void passOnQuit(supervisor, instance.agent))
+    signals.on(['SIGQUIT'], () => void forwardQuitSignal(supervisor, instance.agent))
     warnOfKillMode(log)
     instance.announce()
   }

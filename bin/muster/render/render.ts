@@ -127,7 +127,7 @@ async function run(
   using signals = new Signals()
   signals.stop(supervisor, () => {
     // Asked twice, it does not wait for anybody.
-    supervisor.pass('SIGKILL')
+    supervisor.forwardSignal('SIGKILL')
     process.exit(STATUS_INTERRUPTED)
   })
   if (mode !== 'once') signals.on(['SIGHUP'], () => void agent.reread(mode, ending))

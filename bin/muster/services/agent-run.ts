@@ -11,8 +11,8 @@ import { Agent, STORE_REQUESTS_MAX } from '../../../src/agents/register/agent.ts
 import { clientStore, requestTimeoutMs } from '../../../src/agents/register/client-store.ts'
 import type { KeyStore } from '../../../src/agents/register/ports.ts'
 import { agentListing, serviceVariables } from '../../../src/agents/supervisor/agent-listing.ts'
-import { runsOnText } from '../../../src/agents/supervisor/program.ts'
-import { passOnQuit } from '../../../src/agents/supervisor/quit-signal.ts'
+import { cannotSignalMessage } from '../../../src/agents/supervisor/program.ts'
+import { forwardQuitSignal } from '../../../src/agents/supervisor/quit-signal.ts'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import type { ServiceInstance } from '../../../src/catalog/record.ts'
 import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
@@ -101,7 +101,7 @@ export async function runAgent({
     program &&
     new Supervisor({
       program,
-      refusalText: runsOnText,
+      signalErrorMessage: cannotSignalMessage,
       listing: agentListing(agent, flags.deregisterOnExit),
       settings: { lingerMs: program.lingerMs, unlistMs: flags.shutdownTimeout },
     })
@@ -116,7 +116,7 @@ export async function runAgent({
   } else {
     ended.resolve(supervisor.done)
     passSignals(signals, supervisor)
-    if (flags.deregisterOnExit) signals.on(['SIGQUIT'], () => void passOnQuit(supervisor, agent))
+    if (flags.deregisterOnExit) signals.on(['SIGQUIT'], () => void forwardQuitSignal(supervisor, agent))
     warnOfKillMode(log)
   }
   let removes = flags.deregisterOnExit
@@ -150,7 +150,7 @@ function resync(agent: Agent, source: Feed): void {
 
 /** The program gets the very signal that stops the agent. */
 function passSignals(signals: Signals, supervisor: Supervisor): void {
-  signals.on(PASSED_ON, (signal) => supervisor.pass(signal))
+  signals.on(PASSED_ON, (signal) => supervisor.forwardSignal(signal))
   signals.on(ENDING, (signal) => {
     if (supervisor.ending.aborted) supervisor.force(signal)
     else void supervisor.stop({ signal, isDelivered: (signal === 'SIGINT' && isatty(0)) || unitHasSignalledAll() })

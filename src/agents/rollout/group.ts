@@ -132,7 +132,9 @@ export class RolloutGroup implements Stager {
       problem: () => problemOf(consumer),
       // The text is safe to publish: the supervisor writes it itself, and receives only the public reason of a check.
       runTrial: (forMs, signal) =>
-        supervisor.judge(forMs, signal).then((failure) => (failure === undefined ? undefined : trustedReason(failure))),
+        supervisor
+          .runTrial(forMs, signal)
+          .then((failure) => (failure === undefined ? undefined : trustedReason(failure))),
       vitals: () => (goodFiles?.isRestoring === true ? { upMs: 0, check: 'pending' } : supervisor.vitals),
       hasStarted: () => supervisor.starts > 0,
       mayBeRunning: () => supervisor.isRunning || !supervisor.hasProgram,

@@ -1,4 +1,4 @@
-/** The listing of a supervisor that registers its program itself. */
+/** The `ServiceListing` of a supervisor that registers its program itself, through a registration agent. */
 import { formatAddress } from '../../catalog/names.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { ListingState } from '../../lifecycle/types.ts'
@@ -6,24 +6,27 @@ import type { Agent } from '../register/agent.ts'
 import type { HealthCheck } from '../register/checks/check.ts'
 import { checkName } from '../register/checks/reason.ts'
 import { AGENT_VARIABLE } from './outer-listing.ts'
-import type { Listing } from './supervisor.ts'
+import type { ServiceListing } from './supervisor.ts'
 
-/** @param deregisters False: at the end the keys are left to their TTL. @param check The supervisor's, to name it in the record. */
-export function agentListing(agent: Agent, deregisters: boolean, check?: HealthCheck): Listing {
+/**
+ * @param deregisters If false, the keys are left to expire at shutdown. @param check The supervisor's check, which is named in the
+ * instance's record.
+ */
+export function agentListing(agent: Agent, deregisters: boolean, check?: HealthCheck): ServiceListing {
   return {
-    async show(presence: ListingState) {
-      if (presence.kind === 'deregister') return void (await agent.close(deregisters, presence.crash))
+    async publish(state: ListingState) {
+      if (state.kind === 'deregister') return void (await agent.close(deregisters, state.crash))
       const named = check && { check: checkName(check.target) }
-      if (presence.kind === 'unlist')
-        agent.override({ status: presence.status, reason: presence.reason, ...(presence.isByCheck && named) })
-      else if (presence.warning === undefined) agent.override(undefined)
-      else agent.override({ status: 'warning', reason: presence.warning, ...named })
+      if (state.kind === 'unlist')
+        agent.override({ status: state.status, reason: state.reason, ...(state.isByCheck && named) })
+      else if (state.warning === undefined) agent.override(undefined)
+      else agent.override({ status: 'warning', reason: state.warning, ...named })
       await agent.settled()
     },
   }
 }
 
-/** What a program is told of its agent, and of its instance if it has just one. */
+/** The environment variables that give a program its agent's socket, and the details of its instance if it has exactly one. */
 export function serviceVariables(
   instances: readonly Pick<ServiceInstance, 'name' | 'id' | 'host' | 'port'>[],
   socketPath: string | undefined,

@@ -1,17 +1,18 @@
 /**
- * The listing of a supervisor that runs below `muster register`: it asks that agent to hold the address back.
+ * The `ServiceListing` of a supervisor that runs under `muster register`. It requests a hold from that outer agent, which keeps the address
+ * out of service discovery.
  *
  * A hold lasts as long as its connection, so a supervisor that dies cannot keep the service unlisted.
  */
 import { type ClientRequest, request } from 'node:http'
 import type { ListingState } from '../../lifecycle/types.ts'
 import type { AgentLog } from '../log.ts'
-import type { Listing } from './supervisor.ts'
+import type { ServiceListing } from './supervisor.ts'
 
-/** Tells a program the control socket of the agent that lists it. */
+/** The environment variable that gives a program the control socket of the agent that registers it. */
 export const AGENT_VARIABLE = 'MUSTER_SERVICE_AGENT'
 
-export class OuterListing implements Listing {
+export class OuterListing implements ServiceListing {
   readonly #socketPath: string
   readonly #log: AgentLog
   #request: ClientRequest | undefined
@@ -22,8 +23,8 @@ export class OuterListing implements Listing {
     this.#log = log
   }
 
-  /** The outer agent begins a stop and sees a crash by itself, so `deregister` needs no hold. */
-  async show({ kind }: ListingState): Promise<void> {
+  /** The outer agent itself initiates a stop and detects a crash, so `deregister` needs no hold. */
+  async publish({ kind }: ListingState): Promise<void> {
     if (kind === 'unlist') {
       this.#held ??= this.#hold()
       return this.#held

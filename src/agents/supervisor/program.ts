@@ -1,4 +1,4 @@
-/** One run of a program that has our standard streams: its start, its signals, and its exit status as a shell would give it. */
+/** Runs a program once, with this process's standard streams. It forwards signals, and reports the exit status as a shell would. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { constants } from 'node:os'
 import { printable } from '../../platform/printable.ts'
@@ -10,23 +10,29 @@ const LEFTOVER_MS_DEFAULT = 30_000
 
 export interface ProgramOptions {
   readonly argv: readonly string[]
-  /** Its name in the message that it cannot be run. Default: the command in quotes. */
+  /** The program's name in the "cannot run" message. Default: the command in quotes. */
   readonly label?: string | undefined
-  /** It gets a process group of its own, which Ctrl-C does not reach, and in which even orphans can be found. */
+  /** Run the program in its own process group, which Ctrl-C does not reach, and in which even orphans can be found. */
   readonly hasOwnGroup?: boolean
-  /** A process that handles the stop signal stops its own children, and nothing outlives a crash of the program or of muster. */
+  /**
+   * If true, a process that handles the stop signal must stop its own children, and no process outlives a crash of the program or of
+   * muster.
+   */
   readonly isService?: boolean
-  /** A script ends at once when it is told to. The server behind it gets so long, and is then killed. */
+  /**
+   * How long descendants may outlive the program before they are killed. A wrapper script exits at once on a signal, but the server that it
+   * started needs time.
+   */
   readonly leftoverMs?: number
 }
 
 export class Program {
-  /** After a stop signal, it waits for all descendants too. Never rejects. */
+  /** Resolves to the exit status. After a stop signal, it waits for all descendants too. Never rejects. */
   readonly exited: Promise<number>
   #child: ChildProcess | undefined
   #tree: ProcessTree | undefined
 
-  /** @param env Its whole environment. */
+  /** @param env The program's complete environment. */
   constructor(options: ProgramOptions, env: NodeJS.ProcessEnv) {
     this.exited = this.#run(options, env).catch((error: NodeJS.ErrnoException) => {
       writeError(`muster: cannot run ${printable(`${options.label ?? `"${options.argv[0]}"`}: ${error.message}`)}\n`)
@@ -34,19 +40,19 @@ export class Program {
     })
   }
 
-  /** Undefined: it could not be started, or has exited. */
+  /** Undefined if the program could not be started, or has exited. */
   get tree(): ProcessTree | undefined {
     return this.#tree
   }
 
-  /** Lets this process end without it. */
+  /** Lets this process exit while the program is still running. */
   abandon(): void {
     this.#child?.unref()
   }
 
   async #run(options: ProgramOptions, env: NodeJS.ProcessEnv): Promise<number> {
     const { argv, hasOwnGroup = needsOwnGroup(), isService = false, leftoverMs = LEFTOVER_MS_DEFAULT } = options
-    const [command = '', ...args] = isService ? tiedToUs(argv) : argv
+    const [command = '', ...args] = isService ? withParentDeathSignal(argv) : argv
     const child = spawn(command, args, { stdio: 'inherit', env, detached: hasOwnGroup })
     const tree = child.pid === undefined ? undefined : new ProcessTree(child.pid, hasOwnGroup, isService)
     this.#child = child
@@ -62,23 +68,26 @@ export class Program {
   }
 }
 
-/** If muster is killed, an orphan would keep the port from its successor. Node.js cannot ask the kernel to end it, but setpriv can, and then becomes the program. */
-function tiedToUs(argv: readonly string[]): readonly string[] {
+/**
+ * If muster is killed, an orphan would keep the port from its successor. Node.js cannot set a parent-death signal, but setpriv can, and
+ * then executes the program.
+ */
+function withParentDeathSignal(argv: readonly string[]): readonly string[] {
   const [setpriv, ...flags] = ['/usr/bin/setpriv', '--pdeathsig', 'KILL', '--']
   return spawnSync(setpriv, [...flags, '/bin/true'], { stdio: 'ignore' }).status === 0
     ? [setpriv, ...flags, ...argv]
     : argv
 }
 
-/** Passes a signal on. If we may not, as behind sudo, standard error says so. */
-export function passSignal(tree: ProcessTree | undefined, signal: NodeJS.Signals): void {
+/** Forwards a signal. If that is not permitted, as under sudo, it prints a message to standard error. */
+export function forwardSignal(tree: ProcessTree | undefined, signal: NodeJS.Signals): void {
   try {
     tree?.signal(signal)
   } catch (error) {
-    writeError(`muster: ${runsOnText(error as Error)}\n`)
+    writeError(`muster: ${cannotSignalMessage(error as Error)}\n`)
   }
 }
 
-export function runsOnText({ cause }: Error): string {
+export function cannotSignalMessage({ cause }: Error): string {
   return `the command cannot be signalled, and runs on: ${(cause as Error).message}`
 }

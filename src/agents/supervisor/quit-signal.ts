@@ -1,24 +1,24 @@
 /**
- * SIGQUIT for a program that is listed.
+ * Forwards SIGQUIT to a program that is listed in service discovery.
  *
- * nginx and php-fpm close their ports on it and end, so their addresses have to go first. Java only prints its threads. So the instances
- * that go on serving are put back.
+ * nginx and php-fpm close their ports and exit on SIGQUIT, so their addresses must be removed first. Java only prints a thread dump. So
+ * instances that keep serving are listed again.
  */
 import { pause } from '../../platform/backoff.ts'
 import type { Agent } from '../register/agent.ts'
 import { checkTcp } from '../register/checks/tcp-check.ts'
 import type { Supervisor } from './supervisor.ts'
 
-const SURVIVED_MS = 5_000
+const QUIT_WAIT_MS = 5_000
 const CONNECT_MS_MAX = 2_000
 
-export async function passOnQuit(supervisor: Supervisor, agent: Agent): Promise<void> {
+export async function forwardQuitSignal(supervisor: Supervisor, agent: Agent): Promise<void> {
   const instances = agent.undrained.filter(({ proto }) => proto === 'tcp')
   const release = new AbortController()
   await supervisor.hold(release.signal)
-  supervisor.pass('SIGQUIT')
-  await pause(SURVIVED_MS, supervisor.ending)
-  // Where the supervisor has a check, that decides.
+  supervisor.forwardSignal('SIGQUIT')
+  await pause(QUIT_WAIT_MS, supervisor.ending)
+  // If the supervisor has a health check, that check decides whether the program is listed again.
   if (supervisor.settings.check !== 'always' && !supervisor.ending.aborted) {
     await Promise.allSettled(
       instances.map(async ({ name, id, host, port }) => {

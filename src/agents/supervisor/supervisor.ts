@@ -1,4 +1,4 @@
-/** Carries out what `Lifecycle` decides: it has the process, the health check, the listing and the timer. */
+/** Performs the actions that `Lifecycle` returns. It owns the process, the health check, the listing in service discovery and the timer. */
 import process from 'node:process'
 import { Lifecycle } from '../../lifecycle/lifecycle.ts'
 import {
@@ -17,7 +17,7 @@ import type { AgentLog } from '../log.ts'
 import type { CheckResult, HealthCheck } from '../register/checks/check.ts'
 import { Checker } from '../register/checks/checker.ts'
 import { Semaphore } from '../register/semaphore.ts'
-import { Program, type ProgramOptions, passSignal } from './program.ts'
+import { forwardSignal, Program, type ProgramOptions } from './program.ts'
 
 const DEFAULTS: LifecycleSettings = {
   check: 'none',
@@ -29,34 +29,34 @@ const DEFAULTS: LifecycleSettings = {
   abandonMs: 5_000,
 }
 
-/** Where readers learn of the program. */
-export interface Listing {
-  /** Resolves when the store has it, or is given up. May reject once a later call has replaced it. */
-  show(presence: ListingState): Promise<void>
+/** Publishes the program's state in service discovery. */
+export interface ServiceListing {
+  /** Resolves when the store has the state, or the attempt is abandoned. May reject once a later call has superseded it. */
+  publish(state: ListingState): Promise<void>
 }
 
 export interface SupervisorOptions {
-  /** Undefined: something else runs it, and we only judge its health. */
+  /** Undefined if the program runs elsewhere, and the supervisor only checks its health. */
   readonly program?: ProgramOptions | undefined
   readonly settings?: Partial<LifecycleSettings>
   readonly check?: HealthCheck | undefined
-  /** Gets the output of a check that fails. */
+  /** Receives the output of a failed check. */
   readonly log?: AgentLog
-  readonly listing?: Listing | undefined
-  /** What to print if we may not stop the program. Scripts may know a command's own wording. */
-  readonly refusalText?: (error: Error) => string
+  readonly listing?: ServiceListing | undefined
+  /** The message to print if we lack permission to stop the program. Scripts may rely on a command's own wording. */
+  readonly signalErrorMessage?: (error: Error) => string
 }
 
 export class Supervisor {
-  /** The whole environment of the next start. */
+  /** The complete environment for the next start. */
   env: NodeJS.ProcessEnv = process.env
-  /** Whether a program that exits now can expect another version. Otherwise that is the end. */
+  /** Whether a program that exits now can expect another version. If not, the supervisor ends. */
   mayRecover: () => boolean = () => false
-  /** Hears of a program that has failed by itself, before anything follows from that. True: it will start it again. */
+  /** Called first when the program fails by itself. Returns true if the callee will restart the program. */
   rescue: (status: number) => boolean = () => false
   readonly settings: LifecycleSettings
   readonly #options: SupervisorOptions
-  readonly #life: Lifecycle
+  readonly #lifecycle: Lifecycle
   readonly #ended = Promise.withResolvers<number>()
   readonly #ending = new AbortController()
   /** Each is called after every step. */
@@ -64,29 +64,29 @@ export class Supervisor {
   #program: Program | undefined
   #checker: Checker | undefined
   #timer: NodeJS.Timeout | undefined
-  #shown: Promise<void> | undefined
-  #onVerdict: ((failure: string | undefined) => void) | undefined
-  #refusal: Error | undefined
+  #publishing: Promise<void> | undefined
+  #onTrialResult: ((failure: string | undefined) => void) | undefined
+  #signalError: Error | undefined
   #holds = 0
   #starts = 0
 
   constructor(options: SupervisorOptions = {}) {
     this.#options = options
     this.settings = { ...DEFAULTS, ...options.settings }
-    this.#life = new Lifecycle(this.settings)
+    this.#lifecycle = new Lifecycle(this.settings)
   }
 
-  /** The program's exit status, once it has ended for good and is deregistered. */
+  /** Resolves to the program's exit status, once it has exited permanently and is deregistered. */
   get done(): Promise<number> {
     return this.#ended.promise
   }
 
-  /** Aborts as soon as the end is certain. */
+  /** Aborts as soon as it is certain that the supervisor will end. */
   get ending(): AbortSignal {
     return this.#ending.signal
   }
 
-  /** False: something else runs it. */
+  /** False if the program runs elsewhere. */
   get hasProgram(): boolean {
     return this.#options.program !== undefined
   }
@@ -95,65 +95,68 @@ export class Supervisor {
     return this.#program?.tree !== undefined
   }
 
-  /** It has exited, and waits for `start`. */
+  /** The program has exited, and waits for `start`. */
   get isDown(): boolean {
-    return this.#life.phase === 'down'
+    return this.#lifecycle.phase === 'down'
   }
 
   get isListed(): boolean {
-    return this.#life.traffic === 'listed'
+    return this.#lifecycle.traffic === 'listed'
   }
 
   get vitals(): ProgramVitals {
-    return this.#life.vitals(performance.now())
+    return this.#lifecycle.vitals(performance.now())
   }
 
   get starts(): number {
     return this.#starts
   }
 
-  /** Starts the program, or restarts it. A restart that is under way serves all who ask. @throws Error when we may not signal it. */
+  /** Starts or restarts the program. Concurrent calls share one restart. @throws Error if we lack permission to signal it. */
   async start(): Promise<void> {
-    this.#refusal = undefined
+    this.#signalError = undefined
     this.#step({ kind: 'version' })
-    await this.#until(() => !this.#life.isStartPending)
-    if (this.#refusal !== undefined) throw this.#refusal
+    await this.#until(() => !this.#lifecycle.isStartPending)
+    if (this.#signalError !== undefined) throw this.#signalError
   }
 
-  /** Resolves when it has started and passed its check. */
+  /** Resolves when the program has started and passed its check. */
   async listed(): Promise<void> {
     await this.#until(() => this.isListed)
   }
 
-  /** @returns false if it has exited or restarted before it could take a signal. @throws Error when we may not signal it. */
+  /** @returns false if the program exited or restarted before it was ready for a signal. @throws Error if we lack permission to signal it. */
   async reload(signal: NodeJS.Signals): Promise<boolean> {
     const program = this.#program
-    await this.#until(() => !this.#life.isTooYoungToReload)
-    if (program !== this.#program || this.#life.phase !== 'running') return false
+    await this.#until(() => !this.#lifecycle.isTooYoungToReload)
+    if (program !== this.#program || this.#lifecycle.phase !== 'running') return false
     program?.tree?.notify(signal)
     return true
   }
 
-  /** Passes a signal on at once. */
-  pass(signal: NodeJS.Signals): void {
-    passSignal(this.#program?.tree, signal)
+  /** Forwards a signal immediately. */
+  forwardSignal(signal: NodeJS.Signals): void {
+    forwardSignal(this.#program?.tree, signal)
   }
 
-  /** Puts the newest version on trial, in place of any earlier trial. @returns why it has failed. Undefined: it has passed, or the signal has aborted. */
-  judge(settleMs: number, signal: AbortSignal): Promise<string | undefined> {
+  /**
+   * Starts a trial of the newest version, replacing any earlier trial. @returns the reason of a failure, or undefined if the trial passed
+   * or the signal aborted.
+   */
+  runTrial(settleMs: number, signal: AbortSignal): Promise<string | undefined> {
     const { promise, resolve } = Promise.withResolvers<string | undefined>()
     const cancel = (): void => {
       resolve(undefined)
-      if (this.#onVerdict === resolve) this.#step({ kind: 'cancel trial' })
+      if (this.#onTrialResult === resolve) this.#step({ kind: 'cancel trial' })
     }
     if (signal.aborted) return Promise.resolve(undefined)
     signal.addEventListener('abort', cancel)
-    this.#onVerdict = resolve
+    this.#onTrialResult = resolve
     this.#step({ kind: 'trial', settleMs })
     return promise.finally(() => signal.removeEventListener('abort', cancel))
   }
 
-  /** Keeps the program unlisted until `release` aborts. Resolves when readers have noticed. */
+  /** Keeps the program unlisted until `release` aborts. Resolves when clients have had time to notice. */
   async hold(release: AbortSignal): Promise<void> {
     if (release.aborted) return
     const count = (change: number): void => {
@@ -162,33 +165,33 @@ export class Supervisor {
     }
     release.addEventListener('abort', () => count(-1), { once: true })
     count(1)
-    await this.#until(() => this.#life.traffic === 'none' || release.aborted)
+    await this.#until(() => this.#lifecycle.traffic === 'none' || release.aborted)
   }
 
-  /** Ends it for good. @returns `done`. */
+  /** Stops the program permanently. @returns `done`. */
   stop(request: StopRequest = {}): Promise<number> {
     if (request.isDelivered === true) this.#program?.tree?.expectEnd()
     this.#step({ kind: 'stop', ...request })
     return this.done
   }
 
-  /** For an operator who asks twice. */
+  /** Forces the stop, when an operator requests it a second time. */
   force(signal: NodeJS.Signals): void {
     this.#step({ kind: 'force', signal })
   }
 
   #step(input: LifecycleInput): void {
-    const outputs = this.#life.step(input, performance.now())
+    const outputs = this.#lifecycle.step(input, performance.now())
     const replies = outputs.flatMap((output) => this.#perform(output) ?? [])
     for (const reply of replies) this.#step(reply)
     clearTimeout(this.#timer)
-    const waitMs = Math.max(1, this.#life.dueMs - performance.now())
+    const waitMs = Math.max(1, this.#lifecycle.dueMs - performance.now())
     if (waitMs !== NEVER) this.#timer = setTimeout(() => this.#step({ kind: 'tick' }), Math.min(waitMs, TIMER_MS_MAX))
     for (const waiter of this.#waiters) waiter()
-    if (this.#life.isEnding) this.#ending.abort()
+    if (this.#lifecycle.isEnding) this.#ending.abort()
   }
 
-  /** @returns an input that follows at once. */
+  /** @returns an input to process immediately, if any. */
   #perform(output: LifecycleOutput): LifecycleInput | undefined {
     switch (output.kind) {
       case 'start':
@@ -198,7 +201,7 @@ export class Supervisor {
       case 'list':
       case 'unlist':
       case 'deregister':
-        return this.#show(output)
+        return this.#publish(output)
       case 'start checks':
         return void this.#startChecks(output.id)
       case 'check now':
@@ -206,10 +209,12 @@ export class Supervisor {
       case 'stop checks':
         return void this.#checker?.close()
       case 'verdict':
-        return void this.#onVerdict?.(output.failure)
+        return void this.#onTrialResult?.(output.failure)
       case 'end':
         this.#program?.abandon()
-        return void Promise.all([this.#shown, this.#checker?.close()]).then(() => this.#ended.resolve(output.status))
+        return void Promise.all([this.#publishing, this.#checker?.close()]).then(() =>
+          this.#ended.resolve(output.status),
+        )
     }
   }
 
@@ -218,7 +223,7 @@ export class Supervisor {
     this.#starts += 1
     this.#program = program && new Program(program, this.env)
     void this.#program?.exited.then((status) => {
-      const hasFailed = status !== 0 && !this.#life.isStartPending && !this.#life.isEnding
+      const hasFailed = status !== 0 && !this.#lifecycle.isStartPending && !this.#lifecycle.isEnding
       this.#step({ kind: 'exited', status, mayRecover: (hasFailed && this.rescue(status)) || this.mayRecover() })
     })
   }
@@ -232,21 +237,21 @@ export class Supervisor {
       const { message } = error as Error
       const seconds = this.settings.abandonMs / 1000
       const text =
-        this.#options.refusalText?.(error as Error) ?? `${message}: waiting until it ends, for ${seconds} s at most`
-      if (this.#life.isEnding) writeError(`muster: ${printable(text)}\n`)
-      else this.#refusal = error as Error
+        this.#options.signalErrorMessage?.(error as Error) ??
+        `${message}: waiting until it ends, for ${seconds} s at most`
+      if (this.#lifecycle.isEnding) writeError(`muster: ${printable(text)}\n`)
+      else this.#signalError = error as Error
       return { kind: 'signal refused' }
     }
   }
 
-  #show(presence: ListingState & { readonly id: number }): LifecycleInput | undefined {
-    const confirmation: LifecycleInput =
-      presence.kind === 'list' ? { kind: 'tick' } : { kind: 'unlisted', id: presence.id }
-    this.#shown = this.#options.listing?.show(presence).then(
+  #publish(state: ListingState & { readonly id: number }): LifecycleInput | undefined {
+    const confirmation: LifecycleInput = state.kind === 'list' ? { kind: 'tick' } : { kind: 'unlisted', id: state.id }
+    this.#publishing = this.#options.listing?.publish(state).then(
       () => this.#step(confirmation),
       () => {},
     )
-    return this.#shown === undefined ? confirmation : undefined
+    return this.#publishing === undefined ? confirmation : undefined
   }
 
   #startChecks(id: number): void {
@@ -258,10 +263,10 @@ export class Supervisor {
       check && new Checker(check, new Semaphore(1), logOutput, (health) => this.#step({ kind: 'checked', id, health }))
   }
 
-  #until(holds: () => boolean): Promise<void> {
+  #until(predicate: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       const waiter = (): void => {
-        if (!holds()) return
+        if (!predicate()) return
         this.#waiters.delete(waiter)
         resolve()
       }

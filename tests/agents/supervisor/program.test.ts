@@ -1,6 +1,6 @@
 /** A command beside an agent is over when it has ended, and not before. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { Program, passSignal } from '../../../src/agents/supervisor/program.ts'
+import { forwardSignal, Program } from '../../../src/agents/supervisor/program.ts'
 
 afterEach(() => {
   vi.restoreAllMocks()
@@ -21,14 +21,14 @@ test.each([false, true])('one that may not be signalled is not over for that (as
   const refusing = vi.spyOn(process, 'kill').mockImplementation(() => {
     throw refused()
   })
-  passSignal(beside.tree, 'SIGTERM')
-  passSignal(beside.tree, 'SIGKILL')
+  forwardSignal(beside.tree, 'SIGTERM')
+  forwardSignal(beside.tree, 'SIGKILL')
   await new Promise(setImmediate)
   expect(status).toBeUndefined()
   expect(said.mock.calls.map(([text]) => text)).toEqual([
     ...Array(2).fill('muster: the command cannot be signalled, and runs on: kill EPERM\n'),
   ])
   refusing.mockRestore()
-  passSignal(beside.tree, 'SIGKILL')
+  forwardSignal(beside.tree, 'SIGKILL')
   expect(await beside.exited).toBe(128 + 9)
 })
