@@ -3,12 +3,12 @@
  */
 import { onTestFinished } from 'vitest'
 import { CutOver } from '../../src/agents/transfer/cut-over.ts'
-import { HiddenPlaces } from '../../src/agents/transfer/hidden.ts'
+import { HiddenPaths } from '../../src/agents/transfer/hidden.ts'
 import type { ImportOptions } from '../../src/agents/transfer/import.ts'
 import { LiveTree } from '../../src/agents/transfer/live-tree.ts'
-import { Retry } from '../../src/agents/transfer/retry.ts'
-import { Target } from '../../src/agents/transfer/target.ts'
-import { PathMap, type Tree, type TreeNode } from '../../src/agents/transfer/tree.ts'
+import { Retrier } from '../../src/agents/transfer/retry.ts'
+import { TargetCluster } from '../../src/agents/transfer/target.ts'
+import { PathMap, type ReadableTree, type TreeNode } from '../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { freePort } from './free-port.ts'
 import { type HttpMember, startHttp } from './http-member.ts'
@@ -17,7 +17,7 @@ export interface TransferRig {
   readonly http: HttpMember
   readonly url: string
   readonly client: MusterClient
-  readonly target: Target
+  readonly target: TargetCluster
   readonly targetTree: LiveTree
   readonly over: AbortController
   /** Every node as text, hidden ones too, sorted. */
@@ -34,10 +34,10 @@ export async function startTransferRig(paths = new PathMap('/', '/')): Promise<T
     await client.close()
     await http.close()
   })
-  const retry = new Retry('target', 1_000, over.signal, () => undefined)
-  const hidden = new HiddenPlaces([], '/')
+  const retry = new Retrier('target', 1_000, over.signal, () => undefined)
+  const hidden = new HiddenPaths([], '/')
   const targetTree = new LiveTree({ client, paths, side: 'target', listsHidden: true, hidden, retry })
-  const target = new Target(client, retry)
+  const target = new TargetCluster(client, retry)
   const show = async (): Promise<readonly string[]> => {
     const shown: string[] = []
     const { nodes } = await client.list('/', { hidden: true })
@@ -64,7 +64,7 @@ export function importOptions(
     hiddenPaths: [],
     mirror: false,
     concurrency: 4,
-    patienceMs: 500,
+    retryTimeoutMs: 500,
     quietMs: 50,
     cutOver: new CutOver('now'),
     report: { phase: () => undefined, note: () => undefined },
@@ -79,7 +79,7 @@ export function textOf({ path, dir, value, ttlSeconds }: TreeNode): string {
 }
 
 /** The other way: a tree from such texts, which stand in the order in which they are listed. */
-export function treeOf(...texts: readonly string[]): Tree {
+export function treeOf(...texts: readonly string[]): ReadableTree {
   const nodes = texts.map((text): TreeNode => {
     const [, path = '', kind, value = '', ttl] = /^([^=+]*?)(?:(\/)|=([^+]*))(?:\+(-?\d+))?$/.exec(text) ?? []
     return { path, dir: kind === '/', value, ttlSeconds: ttl === undefined ? undefined : Number(ttl) }

@@ -28,12 +28,12 @@ export function interruptible(
 ): { readonly signal: AbortSignal; end(): void } {
   const over = new AbortController()
   const stop = (): void => {
-    if (cutOver !== undefined && cutOver.wish !== 'now' && display.currentPhase === 'following') {
+    if (cutOver !== undefined && cutOver.mode !== 'now' && display.currentPhase === 'following') {
       display.say('ending: carrying over what has happened, then verifying')
-      cutOver.ask('now')
+      cutOver.request('now')
     } else over.abort(new Interrupted('interrupted'))
   }
-  const onceQuiet = (): void => cutOver?.ask('quiet')
+  const onceQuiet = (): void => cutOver?.request('quiet')
   process.on('SIGINT', stop).on('SIGTERM', stop)
   if (cutOver !== undefined) process.on('SIGUSR1', onceQuiet)
   const takesEnter = typed && cutOver !== undefined && process.stdin.isTTY === true

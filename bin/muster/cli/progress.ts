@@ -5,7 +5,12 @@
  */
 
 import process from 'node:process'
-import type { Counts, NoteCode, Phase, Report } from '../../../src/agents/transfer/progress.ts'
+import type {
+  NoteCode,
+  ProgressReporter,
+  TransferCounts,
+  TransferPhase,
+} from '../../../src/agents/transfer/progress.ts'
 import { printable, printableStack } from '../../../src/platform/printable.ts'
 import { print } from './output.ts'
 
@@ -15,7 +20,7 @@ const BAR_CHARS = 24
 /** The same note is not printed again before so many milliseconds. */
 const NOTE_AGAIN_MS = 5_000
 
-const LABELS: Readonly<Record<Phase, string>> = {
+const LABELS: Readonly<Record<TransferPhase, string>> = {
   looking: 'looking at both sides',
   copying: 'copying',
   following: 'following',
@@ -25,20 +30,20 @@ const LABELS: Readonly<Record<Phase, string>> = {
 }
 
 /** One display for one transfer. Call `end` before the process does. */
-export class ProgressDisplay implements Report {
+export class ProgressDisplay implements ProgressReporter {
   readonly #json: boolean
-  readonly #counts: Counts
+  readonly #counts: TransferCounts
   readonly #terminal: boolean
   readonly #timer: NodeJS.Timeout
   readonly #notedMs = new Map<string, number>()
-  #phase: Phase = 'looking'
+  #phase: TransferPhase = 'looking'
   #total: number | undefined
   #lineShown = false
   #rateAtMs = performance.now()
   #rateFrom = 0
   #rate = 0
 
-  constructor(counts: Counts, json: boolean) {
+  constructor(counts: TransferCounts, json: boolean) {
     this.#counts = counts
     this.#json = json
     this.#terminal = !json && process.stderr.isTTY === true
@@ -50,11 +55,11 @@ export class ProgressDisplay implements Report {
     this.#total = nodes
   }
 
-  get currentPhase(): Phase {
+  get currentPhase(): TransferPhase {
     return this.#phase
   }
 
-  phase(phase: Phase): void {
+  phase(phase: TransferPhase): void {
     if (phase === this.#phase && phase !== 'looking') return
     this.#phase = phase
     if (this.#json) this.#emit({ event: 'phase', phase })

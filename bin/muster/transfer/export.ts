@@ -10,13 +10,13 @@ import { Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { type Command, Option } from 'commander'
 import type { ExportFormat } from '../../../src/agents/apply/write.ts'
-import { exportTree, whyKeep } from '../../../src/agents/transfer/export.ts'
-import { HiddenPlaces, WELL_KNOWN } from '../../../src/agents/transfer/hidden.ts'
+import { exportTree, reasonNotToOverwrite } from '../../../src/agents/transfer/export.ts'
+import { HiddenPaths, WELL_KNOWN_HIDDEN } from '../../../src/agents/transfer/hidden.ts'
 import { searchHidden } from '../../../src/agents/transfer/hidden-search.ts'
-import { LiveTree, listsHidden, requireThere } from '../../../src/agents/transfer/live-tree.ts'
+import { LiveTree, listsHidden, requirePathExists } from '../../../src/agents/transfer/live-tree.ts'
 import { newCounts } from '../../../src/agents/transfer/progress.ts'
-import { confirm, QuorumReader } from '../../../src/agents/transfer/quorum-reader.ts'
-import { Retry } from '../../../src/agents/transfer/retry.ts'
+import { QuorumReader, readBarrier } from '../../../src/agents/transfer/quorum-reader.ts'
+import { Retrier } from '../../../src/agents/transfer/retry.ts'
 import { PathMap } from '../../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { parseStatus } from '../../../src/client/cluster/status.ts'
@@ -147,7 +147,7 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
     if (output !== undefined) {
       out.end()
       await finished(out)
-      const former = draft && (await commitCopy(draft, (path) => whyKeep(path, header)))
+      const former = draft && (await commitCopy(draft, (path) => reasonNotToOverwrite(path, header)))
       if (former !== undefined) display.say(formerCopyText(former))
       display.result({ nodes, digest, index: header.index }, [
         `${output}: ${group(nodes)} nodes at index ${header.index}`,
@@ -185,17 +185,17 @@ async function clusterOf(
 ): Promise<Source> {
   const { prefix, local = false } = flags
   const hidden = await listsHidden(client, { signal })
-  const retry = new Retry('source', (flags.patience ?? flags.retryTimeout) * 1000, signal, (error) =>
+  const retry = new Retrier('source', (flags.patience ?? flags.retryTimeout) * 1000, signal, (error) =>
     display.note('waiting', error.message),
   )
-  const described = await retry.ask(async () => {
-    const call = { signal, endpoint: local ? undefined : (await confirm(client, signal)).endpoint }
+  const described = await retry.run(async () => {
+    const call = { signal, endpoint: local ? undefined : (await readBarrier(client, signal)).endpoint }
     return { ...(await sourceProtection(client, options, call)), founding: await foundingOf(client, call) }
   })
   const reader = local ? client : new QuorumReader(client)
   // The role for backups may list everything, but read no single key.
-  await retry.ask(() => requireThere(reader, prefix, { signal }, hidden))
-  const places = new HiddenPlaces([...WELL_KNOWN, ...(flags.hidden ?? [])], prefix)
+  await retry.run(() => requirePathExists(reader, prefix, { signal }, hidden))
+  const places = new HiddenPaths([...WELL_KNOWN_HIDDEN, ...(flags.hidden ?? [])], prefix)
   if (!hidden) await searchHidden({ source: client, path: prefix, retry, hidden: places, report: display, signal })
   const paths = new PathMap(prefix, prefix)
   const source = new LiveTree({ client: reader, paths, side: 'source', listsHidden: hidden, hidden: places, retry })

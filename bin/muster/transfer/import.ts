@@ -19,9 +19,9 @@ import type { ExportHeader } from '../../../src/agents/transfer/file-format.ts'
 import { type ImportResult, LiveImport } from '../../../src/agents/transfer/import.ts'
 import { importFile } from '../../../src/agents/transfer/import-file.ts'
 import { listsHidden } from '../../../src/agents/transfer/live-tree.ts'
-import { type Counts, newCounts } from '../../../src/agents/transfer/progress.ts'
-import { confirm } from '../../../src/agents/transfer/quorum-reader.ts'
-import { Retry } from '../../../src/agents/transfer/retry.ts'
+import { newCounts, type TransferCounts } from '../../../src/agents/transfer/progress.ts'
+import { readBarrier } from '../../../src/agents/transfer/quorum-reader.ts'
+import { Retrier } from '../../../src/agents/transfer/retry.ts'
 import { PathMap } from '../../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import {
@@ -160,12 +160,12 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
       counts,
       signal,
     }
-    const retry = (side: 'source' | 'target'): Retry =>
-      new Retry(side, common.patienceMs, signal, (error) => display.note('waiting', `the ${side}: ${error.message}`))
+    const retry = (side: 'source' | 'target'): Retrier =>
+      new Retrier(side, common.patienceMs, signal, (error) => display.note('waiting', `the ${side}: ${error.message}`))
     const checkProtection = async (source: GuestRead, paths: PathMap): Promise<void> => {
       if (flags.allowPublic === true || source?.includes('*') === true) return
-      const { guestRead } = await retry('target').ask(async () => {
-        const { endpoint } = await confirm(target, signal)
+      const { guestRead } = await retry('target').run(async () => {
+        const { endpoint } = await readBarrier(target, signal)
         return liveProtection(target, targetOptions, { signal, endpoint })
       })
       refuseExposure(source, guestRead, paths)
@@ -188,8 +188,8 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
     const sourceListsHidden = await listsHidden(source, { signal })
     const { prefix = '/', local: isLocal = false } = flags
     const paths = new PathMap(prefix, flags.toPrefix ?? prefix)
-    const { guestRead } = await retry('source').ask(async () => {
-      const endpoint = isLocal ? undefined : (await confirm(source, signal)).endpoint
+    const { guestRead } = await retry('source').run(async () => {
+      const endpoint = isLocal ? undefined : (await readBarrier(source, signal)).endpoint
       return sourceProtection(source, sourceOptions, { signal, endpoint })
     })
     await checkProtection(guestRead, paths)
@@ -214,7 +214,7 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
 }
 
 /** What a run that failed has changed, and what can be done. */
-export function leftBehind({ written, removed, events, advanced }: Counts): string {
+export function leftBehind({ written, removed, events, advanced }: TransferCounts): string {
   const again = 'Run the same command again to go on.'
   if (written + removed + events > 0) return `What was copied stays. ${again}`
   return advanced > 0

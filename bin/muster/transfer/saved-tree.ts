@@ -1,5 +1,5 @@
 /** Keys that were read from a snapshot or from etcd's data directory, as a tree that can be exported or imported. */
-import { PathMap, type Tree, type TreeNode } from '../../../src/agents/transfer/tree.ts'
+import { PathMap, type ReadableTree, type TreeNode } from '../../../src/agents/transfer/tree.ts'
 
 /** Nodes handed on at once. */
 const BATCH_NODES = 500
@@ -18,7 +18,7 @@ export interface SavedKeys {
 }
 
 /** The keys at and below `prefix`. */
-export function savedTree({ index, clusterId, clockMs, keys }: SavedKeys, prefix: string): Tree {
+export function savedTree({ index, clusterId, clockMs, keys }: SavedKeys, prefix: string): ReadableTree {
   const paths = new PathMap(prefix, prefix)
   async function* batches(): AsyncGenerator<readonly TreeNode[], void, void> {
     let batch: TreeNode[] = []

@@ -1,34 +1,34 @@
 /**
- * Makes the target's tree like the source's, writing only what differs.
+ * Makes the target's tree equal to the source's, writing only the differences.
  *
- * Owns: one pass: read the target, read the source beside it, write differences, remove what is gone. Leaves to others: what
- * changes meanwhile (feed, apply), proving that it worked (verify).
+ * One pass reads the target, compares the source with it, writes what differs, and removes what is gone. `apply-events.ts` handles
+ * concurrent changes, and `verify.ts` checks the result.
  */
 import { TransferError } from './errors.ts'
-import { printOfNode, printOfPath } from './fingerprint.ts'
-import { Mark, type NodeTable } from './node-table.ts'
-import type { Counts } from './progress.ts'
-import type { Target } from './target.ts'
-import type { Tree, TreeNode } from './tree.ts'
+import { hashNode, hashPath } from './fingerprint.ts'
+import { NodeFlag, type NodeTable } from './node-table.ts'
+import type { TransferCounts } from './progress.ts'
+import type { TargetCluster } from './target.ts'
+import type { ReadableTree, TreeNode } from './tree.ts'
 import type { TtlKeeper } from './ttl-keeper.ts'
 import { WorkerPool } from './worker-pool.ts'
 import { removeWritten } from './written-keys.ts'
 
-/** TTLs that differ by no more than this are left alone: whole seconds, rounded up, read at different moments. */
+/** TTLs that differ by no more than this count as equal. They are rounded up to whole seconds, and read at different moments. */
 const TTL_SLACK_S = 2
 
-export interface CopyOptions {
-  readonly source: Tree
-  readonly targetTree: Tree
-  readonly target: Target
-  /** What this run knows; kept from pass to pass. */
+export interface CopyTreeOptions {
+  readonly source: ReadableTree
+  readonly targetTree: ReadableTree
+  readonly target: TargetCluster
+  /** The state of each path, kept between passes. */
   readonly table: NodeTable
-  /** Remove what only the target has, whoever wrote it. Otherwise only what this run wrote. */
+  /** If true, remove every key that only the target has. Otherwise remove only keys that this run wrote. */
   readonly mirror: boolean
-  /** Writes at once. */
+  /** The number of concurrent writes. */
   readonly concurrency: number
-  readonly counts: Counts
-  /** Hears of every node with a TTL. */
+  readonly counts: TransferCounts
+  /** Is notified of every node with a TTL. */
   readonly ttls: TtlKeeper | undefined
   readonly signal: AbortSignal
 }
@@ -36,58 +36,58 @@ export interface CopyOptions {
 /**
  * Runs one pass.
  *
- * @returns the source's store index from which on changes have to be followed.
+ * @returns the source's store index from which changes must be followed.
  * @throws ClientError; TransferError; the signal's reason.
  */
-export async function copyTree(options: CopyOptions): Promise<number> {
+export async function copyTree(options: CopyTreeOptions): Promise<number> {
   const { table, source, counts, signal } = options
-  table.unmarkAll(Mark.target | Mark.source | Mark.directory)
+  table.unmarkAll(NodeFlag.target | NodeFlag.source | NodeFlag.directory)
   const targetHasData = await readTarget(options)
   const workers = new WorkerPool(options.concurrency)
   const listing = await source.list(signal)
   let sourceHasData = false
-  /** Keys where the target has a directory, which can only go once it is empty. */
-  const inTheWay: TreeNode[] = []
+  /** Keys at whose path the target has a directory, which can be removed only once it is empty. */
+  const blockedByDirs: TreeNode[] = []
   try {
     for await (const batch of listing.nodes) {
       for (const node of batch) {
         signal.throwIfAborted()
         sourceHasData ||= isData(node)
         counts.read += 1
-        await copyNode(options, node, workers, inTheWay)
+        await copyNode(options, node, workers, blockedByDirs)
       }
     }
     await workers.drain()
   } finally {
-    await workers.settle()
+    await workers.waitUntilIdle()
   }
   if (options.mirror && targetHasData && !sourceHasData) {
-    const sentence =
+    const message =
       'the source has no key without a TTL, so --delete would empty the target; if you mean that, use muster rm --recursive'
-    throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', sentence)
+    throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', message)
   }
   await removeGone(options)
-  for (const node of inTheWay) {
+  for (const node of blockedByDirs) {
     await options.target.remove(node.path, { dir: true, recursive: options.mirror })
     if (await options.target.put(node)) counts.written += 1
   }
   return listing.index
 }
 
-/** A wiped cluster soon has registrations and muster's own notes again, so those do not count. */
+/** A wiped cluster soon has registrations and muster's internal keys again, so those do not count as data. */
 function isData({ path, dir, ttlSeconds }: TreeNode): boolean {
   return !dir && ttlSeconds === undefined && !path.includes('/_muster_')
 }
 
 /** @returns whether any node `isData`. */
-async function readTarget({ targetTree, table, signal }: CopyOptions): Promise<boolean> {
+async function readTarget({ targetTree, table, signal }: CopyTreeOptions): Promise<boolean> {
   let hasData = false
   const { nodes } = await targetTree.list(signal)
   for await (const batch of nodes) {
     for (const node of batch) {
-      const slot = table.put(printOfPath(node.path), printOfNode(node))
-      table.mark(slot, Mark.target | (node.dir ? Mark.directory : 0))
-      table.setDue(slot, dueOf(node))
+      const slot = table.put(hashPath(node.path), hashNode(node))
+      table.mark(slot, NodeFlag.target | (node.dir ? NodeFlag.directory : 0))
+      table.setExpiry(slot, expiryOf(node))
       hasData ||= isData(node)
     }
   }
@@ -95,70 +95,71 @@ async function readTarget({ targetTree, table, signal }: CopyOptions): Promise<b
 }
 
 async function copyNode(
-  options: CopyOptions,
+  options: CopyTreeOptions,
   node: TreeNode,
   workers: WorkerPool,
-  inTheWay: TreeNode[],
+  blockedByDirs: TreeNode[],
 ): Promise<void> {
   const { table, target, counts, ttls } = options
-  const path = printOfPath(node.path)
-  const content = printOfNode(node)
+  const path = hashPath(node.path)
+  const content = hashNode(node)
   let slot = table.find(path)
-  const isThere = slot >= 0 && table.has(slot, Mark.target)
-  const wasDirectory = isThere && table.has(slot, Mark.directory)
+  const isThere = slot >= 0 && table.has(slot, NodeFlag.target)
+  const wasDirectory = isThere && table.has(slot, NodeFlag.directory)
   if (node.ttlSeconds !== undefined && node.ttlSeconds <= 0) {
-    // It is due: the source is about to remove it. At the target it goes the same way.
-    if (slot >= 0) table.mark(slot, Mark.source)
+    // The node has expired, and the source is about to remove it. Its copy at the target expires too.
+    if (slot >= 0) table.mark(slot, NodeFlag.source)
     counts.expired += 1
     return
   }
   if (node.ttlSeconds === undefined) ttls?.forget(node.path)
   else ttls?.track(node.path, node.ttlSeconds)
   const isEqual = isThere && table.hasContent(slot, content)
-  const isOnTime = isEqual && Math.abs(table.due(slot) - dueOf(node)) <= TTL_SLACK_S
+  const hasSameExpiry = isEqual && Math.abs(table.expiry(slot) - expiryOf(node)) <= TTL_SLACK_S
   if (!isThere || !isEqual) slot = table.put(path, content)
-  table.mark(slot, Mark.source | Mark.imported)
-  table.setDue(slot, dueOf(node))
-  if (isEqual && isOnTime) {
+  table.mark(slot, NodeFlag.source | NodeFlag.imported)
+  table.setExpiry(slot, expiryOf(node))
+  if (isEqual && hasSameExpiry) {
     counts.equal += 1
     return
   }
   const { ttlSeconds } = node
   if (isEqual && ttlSeconds !== undefined) {
     await workers.add(async () => {
-      await ttls?.settled(node.path)
+      await ttls?.pendingRefresh(node.path)
       if (!(await target.refresh(node, ttlSeconds))) await target.put(node)
       counts.written += 1
     })
     return
   }
   if (isThere && wasDirectory && !node.dir) {
-    inTheWay.push(node)
+    blockedByDirs.push(node)
     return
   }
   if (isThere && node.dir && !wasDirectory) {
-    // A directory in place of a key: nothing below may be written before.
+    // A directory replaces a key. Nothing below it may be written until that is done.
     await workers.drain()
     if (await target.put(node)) counts.written += 1
     return
   }
   await workers.add(async () => {
-    const refreshing = ttls?.settled(node.path)
+    const refreshing = ttls?.pendingRefresh(node.path)
     if (refreshing !== undefined) await refreshing
     if (await target.put(node)) counts.written += 1
   })
 }
 
-/** Removes what the source no longer has, as far as it is ours to remove. */
-async function removeGone(options: CopyOptions): Promise<void> {
+/** Removes the nodes that the source no longer has, if this run may remove them. */
+async function removeGone(options: CopyTreeOptions): Promise<void> {
   const { table, target, targetTree, mirror, concurrency, counts, ttls, signal } = options
-  if (table.count(mirror ? Mark.target : Mark.target | Mark.imported, Mark.source) === 0) return
+  if (table.count(mirror ? NodeFlag.target : NodeFlag.target | NodeFlag.imported, NodeFlag.source) === 0) return
   const { nodes } = await targetTree.list(signal)
-  const mayGo = (slot: number): boolean => (mirror || table.has(slot, Mark.imported)) && !table.has(slot, Mark.source)
-  await removeWritten(nodes, { target, table, ttls, counts, concurrency, mayGo })
+  const shouldRemove = (slot: number): boolean =>
+    (mirror || table.has(slot, NodeFlag.imported)) && !table.has(slot, NodeFlag.source)
+  await removeWritten(nodes, { target, table, ttls, counts, concurrency, shouldRemove })
 }
 
-/** When a node falls due, in seconds of this process's monotonic clock; 0: never. */
-function dueOf({ ttlSeconds }: TreeNode): number {
+/** When a node expires, in seconds of this process's monotonic clock. 0 means never. */
+function expiryOf({ ttlSeconds }: TreeNode): number {
   return ttlSeconds === undefined ? 0 : Math.round(performance.now() / 1000) + Math.max(ttlSeconds, -1)
 }

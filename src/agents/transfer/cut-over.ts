@@ -1,28 +1,28 @@
 /**
- * When a transfer that follows its source is to end.
+ * Decides when an import that follows its source ends.
  */
 
 /**
- * - `follow`: go on until told otherwise.
+ * - `follow`: continue until another mode is requested.
  * - `quiet`: end once nothing has changed at the source for a while.
- * - `now`: carry over what has happened until now, and end.
+ * - `now`: apply the changes made so far, and end.
  */
-export type Wish = 'follow' | 'quiet' | 'now'
+export type CutOverMode = 'follow' | 'quiet' | 'now'
 
-/** What is wished now; it may change while the transfer runs, but never back. */
+/** The current mode. It may advance while the import runs, but never goes back. */
 export class CutOver {
-  #wish: Wish
+  #mode: CutOverMode
 
-  constructor(wish: Wish) {
-    this.#wish = wish
+  constructor(mode: CutOverMode) {
+    this.#mode = mode
   }
 
-  get wish(): Wish {
-    return this.#wish
+  get mode(): CutOverMode {
+    return this.#mode
   }
 
-  /** Asks for an end. `quiet` does not take `now` back. */
-  ask(wish: 'quiet' | 'now'): void {
-    if (this.#wish !== 'now') this.#wish = wish
+  /** Requests the end of the import. `quiet` does not override `now`. */
+  request(mode: 'quiet' | 'now'): void {
+    if (this.#mode !== 'now') this.#mode = mode
   }
 }

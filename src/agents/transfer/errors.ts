@@ -1,5 +1,5 @@
 /**
- * What can stop a transfer, beside the errors of the client.
+ * The errors that stop an import or export, other than client errors.
  */
 import { CodedError } from '../../platform/coded-error.ts'
 
@@ -13,7 +13,7 @@ type TransferErrorCode =
   | 'MUSTER_TRANSFER_TARGET_GONE'
   | 'MUSTER_TRANSFER_UNPROTECTED'
 
-/** A transfer cannot go on. `code` is stable, the message is not. */
+/** A transfer cannot continue. `code` is stable, but the message is not. */
 export class TransferError extends CodedError<TransferErrorCode> {
   override readonly name = 'TransferError'
 }

@@ -1,26 +1,25 @@
 /**
- * Changes of the source on their way to the target.
+ * A bounded queue of the source's events that wait to be applied to the target.
  *
- * Owns: their order and the bound of how many wait. When it is full all of them are dropped, and the queue says that they
- * are lost: comparing both trees anew costs less than keeping them.
+ * On overflow all events are dropped, and the queue is marked as lost. Comparing both trees again costs less than keeping them.
  */
 import type { EventJson } from '../../client/keys/node.ts'
 
-/** Changes that may wait, and the memory that they take. */
+/** The limits for the number of queued events, and for their memory. */
 const QUEUE_EVENTS_MAX = 200_000
 const QUEUE_BYTES_MAX = 64 * 1024 * 1024
 
-/** What a change takes beside its texts, about. */
+/** The approximate size of an event, excluding its strings. */
 const EVENT_BYTES = 200
 
-/** A change, and when it arrived (`performance.now()`), for what is left of its TTL. */
+/** An event with its arrival time (`performance.now()`), which is needed to compute its remaining TTL. */
 export interface QueuedEvent {
   readonly event: EventJson
   readonly index: number
   readonly arrivedMs: number
 }
 
-/** First in, first out. One writer, one reader. */
+/** A FIFO queue for one producer and one consumer. */
 export class EventQueue {
   #events: QueuedEvent[] = []
   #bytes = 0
@@ -38,31 +37,31 @@ export class EventQueue {
     return this.#events.length
   }
 
-  /** Why changes were lost, in a few words; undefined: none were. */
+  /** A short reason why events were lost, or undefined if none were. */
   get lost(): string | undefined {
     return this.#lost
   }
 
   push(event: EventJson, index: number): void {
     if (this.#lost !== undefined) return
-    const kept = withoutPast(event)
+    const kept = trimEvent(event)
     this.#events.push({ event: kept, index, arrivedMs: performance.now() })
     this.#bytes += EVENT_BYTES + 2 * ((kept.node.key?.length ?? 0) + (kept.node.value?.length ?? 0))
     if (this.#events.length > this.#eventsMax || this.#bytes > this.#bytesMax) {
-      this.lose(`more than ${this.#eventsMax} changes, or ${this.#bytesMax} bytes of them, were waiting`)
+      this.markLost(`more than ${this.#eventsMax} changes, or ${this.#bytesMax} bytes of them, were waiting`)
     }
     this.#wake?.()
   }
 
-  /** Nothing that follows is of use any more. */
-  lose(why: string): void {
+  /** Drops the queued events, and ignores all later ones. */
+  markLost(why: string): void {
     this.#lost ??= why
     this.#events = []
     this.#bytes = 0
     this.#wake?.()
   }
 
-  /** Takes all that wait. */
+  /** Removes and returns all queued events. */
   take(): readonly QueuedEvent[] {
     const taken = this.#events
     this.#events = []
@@ -70,7 +69,7 @@ export class EventQueue {
     return taken
   }
 
-  /** Waits for a change or for a loss, no longer than `ms`. */
+  /** Waits at most `ms` for an event or a loss. */
   async changed(ms: number): Promise<void> {
     if (this.#events.length > 0 || this.#lost !== undefined) return
     await new Promise<void>((done) => {
@@ -84,8 +83,8 @@ export class EventQueue {
   }
 }
 
-/** What carrying it over needs: of the node before only whether it was a directory, not its value. */
-function withoutPast({ action, node, prevNode }: EventJson): EventJson {
+/** Keeps only the fields that are needed to apply the event. Of `prevNode`, that is only `dir`. */
+function trimEvent({ action, node, prevNode }: EventJson): EventJson {
   const { nodes: _, ...slim } = node
   return { action, node: slim, prevNode: { dir: prevNode?.dir === true } }
 }

@@ -1,7 +1,5 @@
 /**
- * Writes the tree of a cluster as JSON lines.
- *
- * Owns: reading at the pace of the writer. Leaves to others: the lines (file-format), where they go (the command).
+ * Writes the tree of a cluster as JSON lines, with backpressure from the output stream. `file-format.ts` defines the lines.
  */
 import { once } from 'node:events'
 import type { Writable } from 'node:stream'
@@ -10,25 +8,25 @@ import { discontinuity } from '../../platform/lineage.ts'
 import type { GuestRead } from './exposure.ts'
 import { type ExportHeader, footerLine, headerLine, nodeLine } from './file-format.ts'
 import { readHeader } from './file-tree.ts'
-import { printOfNode, TreeDigest } from './fingerprint.ts'
-import type { Counts, Report } from './progress.ts'
-import type { Tree } from './tree.ts'
+import { hashNode, NodeSetDigest } from './fingerprint.ts'
+import type { ProgressReporter, TransferCounts } from './progress.ts'
+import type { ReadableTree } from './tree.ts'
 
-/** Characters gathered before they are written. */
-const PIECE_CHARS = 64 * 1024
+/** The number of characters that are buffered before a write. */
+const CHUNK_CHARS = 64 * 1024
 
 export interface ExportOptions {
-  readonly source: Tree
+  readonly source: ReadableTree
   readonly prefix: string
-  /** Whether `source` shows all hidden keys. */
+  /** Whether `source` lists all hidden keys. */
   readonly hidden: boolean
-  /** Whether the cluster asks its clients who they are: the file says so, and holds no users. */
+  /** Whether the cluster has authentication enabled. The file records that, but contains no users. */
   readonly auth?: boolean
   readonly guestRead?: GuestRead
   readonly founding?: string | undefined
   readonly out: Writable
-  readonly report: Report
-  readonly counts: Counts
+  readonly report: ProgressReporter
+  readonly counts: TransferCounts
   readonly signal: AbortSignal
 }
 
@@ -38,12 +36,12 @@ export interface ExportResult {
   readonly header: ExportHeader
 }
 
-/** Writes everything, and leaves `out` open. @throws ClientError; TransferError; the signal's reason; errors of `out`. */
+/** Writes the whole export, and leaves `out` open. @throws ClientError; TransferError; the signal's reason; errors of `out`. */
 export async function exportTree(options: ExportOptions): Promise<ExportResult> {
   const { source, prefix, hidden, auth = false, guestRead, founding, out, counts, report, signal } = options
   const { index, clusterId, nodes } = await source.list(signal)
   const takenAtMs = Date.now()
-  const digest = new TreeDigest()
+  const digest = new NodeSetDigest()
   report.phase('writing')
   const header = { clusterId, founding, index, takenAtMs, prefix, hidden, auth, guestRead }
   let text = headerLine(header)
@@ -51,11 +49,11 @@ export async function exportTree(options: ExportOptions): Promise<ExportResult> 
     signal.throwIfAborted()
     for (const node of batch) {
       if (node.ttlSeconds !== undefined && node.ttlSeconds <= 0) continue
-      digest.add(printOfNode(node))
+      digest.add(hashNode(node))
       text += nodeLine(node, takenAtMs)
       counts.read += 1
     }
-    if (text.length < PIECE_CHARS) continue
+    if (text.length < CHUNK_CHARS) continue
     if (!out.write(text)) await once(out, 'drain', { signal })
     text = ''
   }
@@ -64,8 +62,8 @@ export async function exportTree(options: ExportOptions): Promise<ExportResult> 
   return { ...result, header }
 }
 
-/** Why a new export must not replace a file. Undefined: the file is an older export of the same keys. */
-export async function whyKeep(file: string, header: ExportHeader): Promise<string | undefined> {
+/** Why a new export must not replace a file. Returns undefined if the file is an older export of the same keys. */
+export async function reasonNotToOverwrite(file: string, header: ExportHeader): Promise<string | undefined> {
   const old = await readHeader(file).catch(() => undefined)
   if (old === undefined) return `${file} was no export that this release reads`
   if (!isWithin(header.prefix, old.prefix)) return `the prefix changed from ${old.prefix} to ${header.prefix}`

@@ -1,28 +1,28 @@
 /**
- * Whether a copy would show keys to guests that the source hides from them. Pure.
+ * Checks whether an import would let unauthenticated clients (the role guest) read keys that the source protects. It does no I/O.
  *
- * It compares the read permissions of guests, and not the present keys: an import that follows its source also copies later ones.
+ * It compares the guest's read permissions rather than the current keys, because an import that follows its source also copies later keys.
  */
 import { selfAndAncestors } from '../../document/node.ts'
 import { TransferError } from './errors.ts'
 import type { PathMap } from './tree.ts'
 
-/** What a client without a login or a certificate may read, as the patterns of a role. Undefined: it is not known. */
+/** The key patterns that a client without a login or a certificate may read. Undefined if they are unknown. */
 export type GuestRead = readonly string[] | undefined
 
 export const ALL_KEYS = ['*'] as const
 
-/** Stands for the rest of any key. Only a pattern with a star covers it. */
-const ANY = '\0'
+/** A placeholder for the rest of any key. Only a pattern with a star covers it. */
+const ANY_SUFFIX = '\0'
 
-/** What is not known counts against the copy. @throws TransferError */
+/** Unknown permissions are assumed to be the worst case. @throws TransferError */
 export function refuseExposure(source: GuestRead, target: GuestRead, paths: PathMap): void {
   const exposed = readableAt(target ?? ALL_KEYS, paths.to).find((path) => {
     const from = paths.toSource(path) ?? paths.from
     return !source?.some((pattern) => covers(pattern, from))
   })
   if (exposed === undefined) return
-  const keys = exposed.replace(ANY, '*')
+  const keys = exposed.replace(ANY_SUFFIX, '*')
   const problem =
     target === undefined
       ? `the source protects these keys, and only root can check that the target protects ${keys}. Log in to the target as root`
@@ -30,13 +30,13 @@ export function refuseExposure(source: GuestRead, target: GuestRead, paths: Path
   throw new TransferError('MUSTER_TRANSFER_UNPROTECTED', `${problem}, or give --allow-public`)
 }
 
-/** One path for each part of the subtree that the patterns open. */
+/** Returns one representative path for each part of the subtree that the patterns make readable. */
 function readableAt(patterns: readonly string[], top: string): readonly string[] {
   const inside = top === '/' ? top : `${top}/`
   // As in etcd, a guest who may read a directory may also list it recursively.
-  const ways = selfAndAncestors(top).flatMap((path) => [path, `${path}/`])
-  if (patterns.some((pattern) => ways.some((path) => covers(pattern, path)))) return [inside + ANY]
-  return patterns.filter((pattern) => pattern.startsWith(inside)).map((pattern) => pattern.replace(/\*$/, ANY))
+  const ancestors = selfAndAncestors(top).flatMap((path) => [path, `${path}/`])
+  if (patterns.some((pattern) => ancestors.some((path) => covers(pattern, path)))) return [inside + ANY_SUFFIX]
+  return patterns.filter((pattern) => pattern.startsWith(inside)).map((pattern) => pattern.replace(/\*$/, ANY_SUFFIX))
 }
 
 function covers(pattern: string, path: string): boolean {

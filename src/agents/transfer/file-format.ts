@@ -1,8 +1,8 @@
 /**
- * A tree as JSON lines.
+ * The format of an export: a tree as JSON lines.
  *
- * Owns: the lines and their check. The first says what follows, then one line a node, a directory before what it holds; the
- * last says how many there were and their digest, so that a file that was cut is noticed.
+ * The first line is a header. Then comes one line for each node, with each directory before its contents. The last line has the number of
+ * nodes and their digest, so that a truncated file is detected.
  *
  * ```text
  * {"muster":"export","version":1,"clusterId":"…","index":12,"takenAt":"2026-01-01T00:00:00.000Z","prefix":"/","hidden":true,"auth":false,"guestRead":["*"]}
@@ -11,7 +11,8 @@
  * {"end":true,"nodes":2,"digest":"…"}
  * ```
  *
- * History: version 1 is the first. Release 2.0.0 added `founding` and `guestRead`, which older readers ignore.
+ * Version 1 is the only version so far. Release 2.0.0 added `founding` (the id of the cluster incarnation) and `guestRead`, which older
+ * readers ignore.
  */
 
 import { JsonTokens } from '../../platform/json-tokens.ts'
@@ -22,19 +23,19 @@ import type { TreeNode } from './tree.ts'
 
 /** The version that is written, and the newest that is read. */
 const FORMAT_VERSION = 1
-/** Bytes of a line: a value of 10 MiB with every character escaped, and its key. */
+/** Enough for a value of 10 MiB with every character escaped, and its key. */
 export const LINE_BYTES_MAX = 64 * 1024 * 1024
-/** A node has a dozen, and the header one more for each pattern that guests may read. */
+/** A node has about a dozen tokens. The header has one more for each pattern that guests may read. */
 const LINE_TOKENS_MAX = 1_000_000
 
 export interface ExportHeader extends StateOrigin {
-  /** Wall time, milliseconds since 1970: when the remaining times of the nodes were read. */
+  /** When the remaining TTLs of the nodes were read, in milliseconds since 1970. */
   readonly takenAtMs: number
-  /** The subtree that was taken. */
+  /** The subtree that was exported. */
   readonly prefix: string
-  /** Whether hidden keys are among the nodes, all of them. */
+  /** Whether the export includes all hidden keys. */
   readonly hidden: boolean
-  /** Whether the cluster asked its clients who they are. Users and roles are not in the file. */
+  /** Whether the cluster had authentication enabled. Users and roles are not in the file. */
   readonly auth: boolean
   readonly guestRead: GuestRead
 }
@@ -59,7 +60,7 @@ export function nodeLine(node: TreeNode, nowMs: number): string {
   return `${JSON.stringify({ ...what, ttl: ttlSeconds, ...expiration })}\n`
 }
 
-/** For people; readers go by `ttl`. Nothing beyond what a date can say. */
+/** `expiration` is only for humans, and imports use `ttl`. It is omitted if it exceeds the range of a Date. */
 function expirationOf(wallMs: number): object {
   return wallMs < 8.64e15 ? { expiration: new Date(wallMs).toISOString() } : {}
 }
@@ -68,7 +69,7 @@ export function footerLine(footer: ExportFooter): string {
   return `${JSON.stringify({ end: true, ...footer })}\n`
 }
 
-/** @throws TransferError when it is none, or of a newer format. */
+/** @throws TransferError if the line is not a header, or has a newer format. */
 export function parseHeader(line: string): ExportHeader {
   if (isOfOtherKind(line)) {
     const advice =
@@ -76,14 +77,14 @@ export function parseHeader(line: string): ExportHeader {
     throw new TransferError('MUSTER_EXPORT_OTHER_KIND', `this file was not written by muster export; ${advice}`)
   }
   const fields = parseLine(line, 1)
-  if (fields['muster'] !== 'export') throw damaged('the first line is not that of a muster export')
+  if (fields['muster'] !== 'export') throw damagedExportError('the first line is not that of a muster export')
   const { version, clusterId, founding, index, takenAt, prefix, hidden, auth, guestRead } = fields
   if (typeof version !== 'number' || version > FORMAT_VERSION) {
-    const sentence = `the file has format ${version}, this muster reads up to ${FORMAT_VERSION}`
-    throw new TransferError('MUSTER_EXPORT_NEWER', sentence)
+    const message = `the file has format ${version}, this muster reads up to ${FORMAT_VERSION}`
+    throw new TransferError('MUSTER_EXPORT_NEWER', message)
   }
   const takenAtMs = Date.parse(String(takenAt))
-  if (Number.isNaN(takenAtMs) || typeof prefix !== 'string') throw damaged('line 1 lacks takenAt or prefix')
+  if (Number.isNaN(takenAtMs) || typeof prefix !== 'string') throw damagedExportError('line 1 lacks takenAt or prefix')
   return {
     clusterId: String(clusterId ?? ''),
     founding: typeof founding === 'string' ? founding : undefined,
@@ -96,39 +97,41 @@ export function parseHeader(line: string): ExportHeader {
   }
 }
 
-/** Text that is neither a header, whole or cut, nor a later line of an export whose beginning is lost. */
+/** Whether the line comes from another kind of file: it is neither a complete or truncated header, nor a later line of an export. */
 function isOfOtherKind(line: string): boolean {
-  const isCutHeader = line.length > 1 && '{"muster"'.startsWith(line)
-  return !isCutHeader && !/"muster"|"takenAt"|^\{"(path|end)":|[\0-\x08\ufffd]/.test(line)
+  const isTruncatedHeader = line.length > 1 && '{"muster"'.startsWith(line)
+  return !isTruncatedHeader && !/"muster"|"takenAt"|^\{"(path|end)":|[\0-\x08\ufffd]/.test(line)
 }
 
-/** A line behind the first: a node, or the end. @throws TransferError when it is neither. */
+/** Parses a line after the header: a node, or the footer. @throws TransferError if it is neither. */
 export function parseBody(line: string, lineNumber: number): TreeNode | ExportFooter {
   const fields = parseLine(line, lineNumber)
   if (fields['end'] === true) {
     const { nodes, digest } = fields
-    if (typeof nodes !== 'number' || typeof digest !== 'string') throw damaged(`line ${lineNumber} is no end`)
+    if (typeof nodes !== 'number' || typeof digest !== 'string')
+      throw damagedExportError(`line ${lineNumber} is no end`)
     return { nodes, digest }
   }
   const { path, dir, value, ttl } = fields
   const isNode = typeof path === 'string' && path.startsWith('/') && (dir === true || typeof value === 'string')
-  if (!isNode || (ttl !== undefined && typeof ttl !== 'number')) throw damaged(`line ${lineNumber} is no node`)
+  if (!isNode || (ttl !== undefined && typeof ttl !== 'number'))
+    throw damagedExportError(`line ${lineNumber} is no node`)
   return { path, dir: dir === true, value: dir === true ? '' : String(value), ttlSeconds: ttl }
 }
 
 function parseLine(line: string, lineNumber: number): Readonly<Record<string, unknown>> {
   if (new JsonTokens(line).hasMoreThan(LINE_TOKENS_MAX))
-    throw damaged(`line ${lineNumber} has more than ${LINE_TOKENS_MAX} tokens`)
+    throw damagedExportError(`line ${lineNumber} has more than ${LINE_TOKENS_MAX} tokens`)
   try {
     const fields: unknown = JSON.parse(line)
     if (typeof fields === 'object' && fields !== null) return fields as Readonly<Record<string, unknown>>
   } catch {
-    throw damaged(`line ${lineNumber} is not JSON`)
+    throw damagedExportError(`line ${lineNumber} is not JSON`)
   }
-  throw damaged(`line ${lineNumber} is no object`)
+  throw damagedExportError(`line ${lineNumber} is no object`)
 }
 
-/** The file is not what was written. */
-export function damaged(detail: string): TransferError {
+/** The error for a corrupt or truncated file. */
+export function damagedExportError(detail: string): TransferError {
   return new TransferError('MUSTER_EXPORT_DAMAGED', `the export is damaged or truncated: ${detail}`)
 }

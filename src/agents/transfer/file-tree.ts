@@ -1,31 +1,37 @@
 /**
- * A tree in a file of JSON lines.
+ * Reads an export file as a tree, and reduces TTLs by the time since the export.
  *
- * Owns: checking the whole file before anything is written anywhere, and what is left of TTLs at the moment of reading.
- * Leaves to others: the lines (file-format).
+ * `checkExport` validates the whole file, so that nothing is imported from a damaged one. `file-format.ts` parses the lines.
  */
 import { createReadStream } from 'node:fs'
-import { damaged, type ExportFooter, type ExportHeader, LINE_BYTES_MAX, parseBody, parseHeader } from './file-format.ts'
-import { printOfNode, TreeDigest } from './fingerprint.ts'
-import type { PathMap, Tree, TreeListing, TreeNode } from './tree.ts'
+import {
+  damagedExportError,
+  type ExportFooter,
+  type ExportHeader,
+  LINE_BYTES_MAX,
+  parseBody,
+  parseHeader,
+} from './file-format.ts'
+import { hashNode, NodeSetDigest } from './fingerprint.ts'
+import type { PathMap, ReadableTree, TreeListing, TreeNode } from './tree.ts'
 
 const BYTE_ORDER_MARK = Buffer.from([0xef, 0xbb, 0xbf])
-/** Nodes handed on at once. */
+/** The number of nodes in each yielded batch. */
 const BATCH_NODES = 500
 
-/** What a check found. */
+/** The result of `checkExport`. */
 export interface CheckedFile {
   readonly header: ExportHeader
   readonly nodes: number
 }
 
 /**
- * Reads a whole export and compares it with its last line.
- * @param onNode Hears of each path.
- * @throws TransferError when it is damaged, cut or too new; the errors of reading a file.
+ * Reads a whole export, and verifies it against its footer.
+ * @param onNode Called with each path.
+ * @throws TransferError if the file is damaged, truncated or too new; file system errors.
  */
 export async function checkExport(file: string, onNode: (path: string) => void): Promise<CheckedFile> {
-  const digest = new TreeDigest()
+  const digest = new NodeSetDigest()
   let header: ExportHeader | undefined
   let footer: ExportFooter | undefined
   let number = 0
@@ -35,30 +41,30 @@ export async function checkExport(file: string, onNode: (path: string) => void):
       header = parseHeader(line)
       continue
     }
-    if (footer !== undefined) throw damaged(`something follows its last line`)
+    if (footer !== undefined) throw damagedExportError(`something follows its last line`)
     const body = parseBody(line, number)
     if ('digest' in body) {
       footer = body
       continue
     }
-    digest.add(printOfNode(body))
+    digest.add(hashNode(body))
     onNode(body.path)
   }
-  if (header === undefined) throw damaged('it is empty')
-  if (footer === undefined) throw damaged(`its last line is missing; it ends after line ${number}`)
-  if (footer.nodes !== digest.nodes) throw damaged(`${digest.nodes} of ${footer.nodes} nodes are there`)
-  if (footer.digest !== digest.toString()) throw damaged('the nodes are not those that were written')
+  if (header === undefined) throw damagedExportError('it is empty')
+  if (footer === undefined) throw damagedExportError(`its last line is missing; it ends after line ${number}`)
+  if (footer.nodes !== digest.nodes) throw damagedExportError(`${digest.nodes} of ${footer.nodes} nodes are there`)
+  if (footer.digest !== digest.toString()) throw damagedExportError('the nodes are not those that were written')
   return { header, nodes: digest.nodes }
 }
 
-/** The first line alone. @throws as `checkExport`. */
+/** Reads only the first line. @throws as `checkExport`. */
 export async function readHeader(file: string): Promise<ExportHeader> {
   for await (const line of linesOf(file)) return parseHeader(line)
-  throw damaged('it is empty')
+  throw damagedExportError('it is empty')
 }
 
-/** A file that was checked, as a tree. TTLs are what is left of them now; what has fallen due since is left out. */
-export class FileTree implements Tree {
+/** A checked export file as a `ReadableTree`. TTLs are the time that remains now, and expired nodes are left out. */
+export class FileTree implements ReadableTree {
   readonly #file: string
   readonly #header: ExportHeader
   readonly #paths: PathMap
@@ -76,21 +82,21 @@ export class FileTree implements Tree {
   async *#nodes(): AsyncGenerator<readonly TreeNode[], void, void> {
     const agedS = Math.max(0, Math.round((Date.now() - this.#header.takenAtMs) / 1000))
     let batch: TreeNode[] = []
-    // The file has no line for the root, but below a prefix of the target it is a directory like any other.
+    // The file has no line for the root. If the root is imported below a prefix, it becomes an ordinary directory.
     const { from, to } = this.#paths
     if (from === '/' && to !== '/') batch.push({ path: to, dir: true, value: '', ttlSeconds: undefined })
-    // All of them: what is hidden in a directory may stand far behind it.
-    const due = new Set<string>()
+    // Every expired directory is remembered, because its hidden keys may come much later in the file.
+    const expiredDirs = new Set<string>()
     let number = 0
     for await (const line of linesOf(this.#file)) {
       number += 1
       if (number === 1) continue
       const node = parseBody(line, number)
       if ('digest' in node) break
-      if (due.size > 0 && isBelow(due, node.path)) continue
+      if (expiredDirs.size > 0 && isBelow(expiredDirs, node.path)) continue
       const ttlSeconds = node.ttlSeconds === undefined ? undefined : node.ttlSeconds - agedS
       if (ttlSeconds !== undefined && ttlSeconds <= 0) {
-        if (node.dir) due.add(node.path)
+        if (node.dir) expiredDirs.add(node.path)
         continue
       }
       const path = this.#paths.toTarget(node.path)
@@ -111,28 +117,29 @@ function isBelow(directories: ReadonlySet<string>, path: string): boolean {
   return false
 }
 
-/** The lines of a file, without their ends and without blank ones. A last one without an end counts too. */
+/** Yields the non-blank lines of a file, without line feeds. The last line need not end with one. */
 async function* linesOf(file: string): AsyncGenerator<string, void, void> {
-  let pieces: Buffer[] = []
+  let chunks: Buffer[] = []
   let bytes = 0
-  let isBegun = false
+  let hasStarted = false
   for await (const chunk of createReadStream(file, { highWaterMark: 256 * 1024 }) as AsyncIterable<Buffer>) {
     // Editors and PowerShell put a byte-order mark in front.
-    if (!isBegun && (chunk[0] === 0xff || chunk[0] === 0xfe)) throw damaged('it was saved as UTF-16; save it as UTF-8')
-    let from = !isBegun && chunk.subarray(0, 3).equals(BYTE_ORDER_MARK) ? 3 : 0
-    isBegun = true
+    if (!hasStarted && (chunk[0] === 0xff || chunk[0] === 0xfe))
+      throw damagedExportError('it was saved as UTF-16; save it as UTF-8')
+    let from = !hasStarted && chunk.subarray(0, 3).equals(BYTE_ORDER_MARK) ? 3 : 0
+    hasStarted = true
     for (let end = chunk.indexOf(10); end >= 0; end = chunk.indexOf(10, from)) {
-      pieces.push(chunk.subarray(from, end))
-      const line = Buffer.concat(pieces).toString('utf8')
+      chunks.push(chunk.subarray(from, end))
+      const line = Buffer.concat(chunks).toString('utf8')
       if (line.trim() !== '') yield line
-      pieces = []
+      chunks = []
       bytes = 0
       from = end + 1
     }
     if (from === chunk.length) continue
-    pieces.push(chunk.subarray(from))
+    chunks.push(chunk.subarray(from))
     bytes += chunk.length - from
-    if (bytes > LINE_BYTES_MAX) throw damaged(`a line is too long, with more than ${LINE_BYTES_MAX} bytes`)
+    if (bytes > LINE_BYTES_MAX) throw damagedExportError(`a line is too long, with more than ${LINE_BYTES_MAX} bytes`)
   }
-  if (pieces.length > 0) yield Buffer.concat(pieces).toString('utf8')
+  if (chunks.length > 0) yield Buffer.concat(chunks).toString('utf8')
 }

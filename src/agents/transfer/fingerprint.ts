@@ -1,57 +1,56 @@
 /**
- * A node, and a whole tree, in a few bytes.
+ * Fingerprints of nodes and of whole trees.
  *
- * Owns: what counts when two trees are compared: path, kind, value, and whether there is a TTL. Indexes and the time that is
- * left do not count: they differ between any two clusters. Prints are MurmurHash3 (x86, 128 bits) over UTF-16: they guard
- * against accidents, not against people, and a cryptographic hash through Node.js costs twenty times as much.
+ * A fingerprint covers the path, kind, value, and whether there is a TTL. It excludes indexes and the remaining TTL, which differ between
+ * any two clusters. The hash is MurmurHash3 (x86, 128 bits) over UTF-16. It detects accidents but not attacks; a cryptographic hash through
+ * Node.js costs twenty times as much.
  */
 import type { TreeNode } from './tree.ts'
 
 /** 128 bits as four signed 32-bit integers. */
-export interface Print {
+export interface Fingerprint {
   readonly a: number
   readonly b: number
   readonly c: number
   readonly d: number
 }
 
-/** What stands for a path. */
-export function printOfPath(path: string): Print {
+export function hashPath(path: string): Fingerprint {
   return murmur(path, 0)
 }
 
-/** What stands for a node with its path. */
-export function printOfNode(node: TreeNode): Print {
+/** The fingerprint of a node, including its path. */
+export function hashNode(node: TreeNode): Fingerprint {
   const kind = node.dir ? 1 : 2
-  const life = node.ttlSeconds === undefined ? 0 : 4
-  // No path holds a NUL that a request could carry, so path and value cannot run into each other.
-  return murmur(`${node.path}\0${node.value}`, kind + life)
+  const ttlFlag = node.ttlSeconds === undefined ? 0 : 4
+  // A path that a request can carry contains no NUL, so the separator is unambiguous.
+  return murmur(`${node.path}\0${node.value}`, kind + ttlFlag)
 }
 
-export function isSamePrint(one: Print, other: Print): boolean {
+export function isSameHash(one: Fingerprint, other: Fingerprint): boolean {
   return one.a === other.a && one.b === other.b && one.c === other.c && one.d === other.d
 }
 
-/** A digest of nodes in whatever order they come. */
-export class TreeDigest {
+/** An order-independent digest of nodes. */
+export class NodeSetDigest {
   #a = 0
   #b = 0
   #c = 0
   #d = 0
   #nodes = 0
 
-  /** How many went in. */
+  /** The number of nodes added. */
   get nodes(): number {
     return this.#nodes
   }
 
-  /** @param print of `printOfNode`. */
-  add(print: Print): void {
-    // Sums, not exclusive ors: a node that comes twice must not vanish.
-    this.#a = (this.#a + print.a) | 0
-    this.#b = (this.#b + print.b) | 0
-    this.#c = (this.#c + print.c) | 0
-    this.#d = (this.#d + print.d) | 0
+  /** @param fingerprint The result of `hashNode`. */
+  add(fingerprint: Fingerprint): void {
+    // Uses addition rather than XOR, so that a node that is added twice does not cancel out.
+    this.#a = (this.#a + fingerprint.a) | 0
+    this.#b = (this.#b + fingerprint.b) | 0
+    this.#c = (this.#c + fingerprint.c) | 0
+    this.#d = (this.#d + fingerprint.d) | 0
     this.#nodes += 1
   }
 
@@ -66,8 +65,8 @@ const C2 = 0xab0e9789 | 0
 const C3 = 0x38b34ae5
 const C4 = 0xa1e38b93 | 0
 
-/** MurmurHash3_x86_128; the code units of the text are its bytes, low byte first. */
-function murmur(text: string, seed: number): Print {
+/** MurmurHash3_x86_128 over the text's UTF-16LE bytes. */
+function murmur(text: string, seed: number): Fingerprint {
   const { length } = text
   let a = seed
   let b = seed
@@ -80,7 +79,7 @@ function murmur(text: string, seed: number): Print {
     c = mix(c, scramble(wordAt(text, at + 4), C3, C4, 17), d, 15, 0x96cd1c35 | 0)
     d = mix(d, scramble(wordAt(text, at + 6), C4, C1, 18), a, 13, 0x32ac3b17)
   }
-  // Beyond the end of a text charCodeAt gives NaN, which counts as no bits.
+  // Past the end of the text, charCodeAt returns NaN, which bitwise operators treat as 0.
   if (whole < length) {
     a ^= scramble(wordAt(text, whole), C1, C2, 15)
     b ^= scramble(wordAt(text, whole + 2), C2, C3, 16)
@@ -104,14 +103,14 @@ function wordAt(text: string, at: number): number {
   return text.charCodeAt(at) | (text.charCodeAt(at + 1) << 16)
 }
 
-function scramble(word: number, before: number, after: number, turn: number): number {
+function scramble(word: number, before: number, after: number, rotation: number): number {
   const mixed = Math.imul(word, before)
-  return Math.imul((mixed << turn) | (mixed >>> (32 - turn)), after)
+  return Math.imul((mixed << rotation) | (mixed >>> (32 - rotation)), after)
 }
 
-function mix(lane: number, word: number, next: number, turn: number, plus: number): number {
+function mix(lane: number, word: number, next: number, rotation: number, plus: number): number {
   const mixed = lane ^ word
-  return (Math.imul(((mixed << turn) | (mixed >>> (32 - turn))) + next, 5) + plus) | 0
+  return (Math.imul(((mixed << rotation) | (mixed >>> (32 - rotation))) + next, 5) + plus) | 0
 }
 
 function avalanche(lane: number): number {

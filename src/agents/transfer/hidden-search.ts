@@ -1,43 +1,43 @@
 /**
- * Hidden places that the history of an etcd still shows.
+ * Searches etcd's event history for hidden paths.
  *
- * Owns: reading the history once, from its oldest event to where the source stands. Leaves to others: what comes afterwards
- * (feed), which places are known (hidden).
+ * It reads the history once, from the oldest event to the source's current index. `event-feed.ts` reads later events, and `hidden.ts` keeps
+ * the paths.
  */
 import type { MusterClient } from '../../client/client.ts'
 import { ApiError } from '../../client/errors.ts'
+import { EventFeed } from './event-feed.ts'
 import { EventQueue } from './event-queue.ts'
-import { Feed } from './feed.ts'
-import type { HiddenPlaces } from './hidden.ts'
-import type { Report } from './progress.ts'
-import type { Retry } from './retry.ts'
+import type { HiddenPaths } from './hidden.ts'
+import type { ProgressReporter } from './progress.ts'
+import type { Retrier } from './retry.ts'
 
-/** For how long the history is searched. Milliseconds. */
+/** The time limit for the search. */
 const SEARCH_MS_MAX = 15_000
-/** Longest wait for an event before the end is considered again. Milliseconds. */
-const LOOK_MS = 100
+/** The longest wait for an event before the end conditions are checked again. */
+const POLL_INTERVAL_MS = 100
 
 export interface HiddenSearchOptions {
   readonly source: MusterClient
-  /** Searched with all that is below it. */
+  /** Searched recursively. */
   readonly path: string
-  readonly retry: Retry
-  /** Learns of what is found. */
-  readonly hidden: HiddenPlaces
-  readonly report: Report
+  readonly retry: Retrier
+  /** Receives the paths that are found. */
+  readonly hidden: HiddenPaths
+  readonly report: ProgressReporter
   readonly signal: AbortSignal
-  /** Instead of 15 s, for tests. */
+  /** Overrides `SEARCH_MS_MAX`, for tests. */
   readonly searchMs?: number
 }
 
 /**
- * Reads what is left of the history, anew from its oldest event when a busy source has dropped that before it was read. Returns the
- * index from which on changes are to be followed.
- * @throws TransferError when the source is gone; ApiError when it does not let us in; the signal's reason.
+ * Reads the remaining history. If a busy source drops events before they are read, it restarts at the oldest event. Returns the index from
+ * which changes must be followed.
+ * @throws TransferError if the source stays unreachable; ApiError if it denies access; the signal's reason.
  */
 export async function searchHidden(options: HiddenSearchOptions): Promise<number> {
   const { source, retry, report, signal, searchMs = SEARCH_MS_MAX } = options
-  const { index } = await retry.ask((asked) => source.position({ signal: asked }))
+  const { index } = await retry.run((retrySignal) => source.position({ signal: retrySignal }))
   const endMs = performance.now() + searchMs
   for (let wasLost = false; ; wasLost = true) {
     const { nextIndex, isLost } = await readHistory(options, index, endMs)
@@ -57,7 +57,7 @@ export async function searchHidden(options: HiddenSearchOptions): Promise<number
   }
 }
 
-/** Once, from the oldest event up to an index. */
+/** Reads the history once, from the oldest event up to an index. */
 async function readHistory(
   options: HiddenSearchOptions,
   index: number,
@@ -68,34 +68,34 @@ async function readHistory(
   const onEvent = ({ node }: { readonly node: { readonly key?: string } }): void => {
     noteHidden(node.key ?? '/', hidden, report)
   }
-  const feed = new Feed({ source, path, fromIndex: await oldestIndex(options), queue, retry, onEvent })
-  const over = new AbortController()
+  const feed = new EventFeed({ source, path, fromIndex: await oldestIndex(options), queue, retry, onEvent })
+  const abortController = new AbortController()
   let failure: { readonly error: unknown } | undefined
-  const feeding = feed.run(AbortSignal.any([signal, over.signal])).catch((error: unknown) => {
+  const feeding = feed.run(AbortSignal.any([signal, abortController.signal])).catch((error: unknown) => {
     failure = { error }
   })
   while (feed.nextIndex <= index && queue.lost === undefined && failure === undefined && performance.now() < endMs) {
     signal.throwIfAborted()
-    await queue.changed(LOOK_MS)
+    await queue.changed(POLL_INTERVAL_MS)
     queue.take()
   }
-  over.abort()
+  abortController.abort()
   await feeding
   if (failure !== undefined) throw failure.error
   return { nextIndex: feed.nextIndex, isLost: queue.lost !== undefined }
 }
 
-/** Takes note of the path of an event. True: it led to a hidden place that was not known. */
-export function noteHidden(path: string, hidden: HiddenPlaces, report: Report): boolean {
-  if (!hidden.see(path)) return false
+/** Records the path of an event. Returns true if it reveals a new hidden path. */
+export function noteHidden(path: string, hidden: HiddenPaths, report: ProgressReporter): boolean {
+  if (!hidden.observe(path)) return false
   report.note('hidden', `hidden keys at ${hidden.all.at(-1)}, found in the history`)
   return true
 }
 
-/** The oldest index that the history reaches back to. */
+/** The oldest index in the history. */
 async function oldestIndex({ source, path, retry }: HiddenSearchOptions): Promise<number> {
   try {
-    await retry.ask((signal) => source.poll(path, { recursive: true, waitIndex: 1, pollMs: LOOK_MS, signal }))
+    await retry.run((signal) => source.poll(path, { recursive: true, waitIndex: 1, pollMs: POLL_INTERVAL_MS, signal }))
     return 1
   } catch (error) {
     if (!(error instanceof ApiError) || error.code !== 401) throw error

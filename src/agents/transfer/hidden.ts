@@ -1,75 +1,74 @@
 /**
- * Hidden keys of a server that never lists them.
+ * Tracks the hidden paths of a server that never lists them: those that the user names, well-known ones, and those seen in events.
  *
- * Owns: which hidden places are known: named by the user, well known, or seen in an event. A place is the path up to a name
- * that begins with `_`; what is below it is listed when it is asked for itself.
+ * A hidden path ends with a name that begins with `_`. Its contents are listed only when that path itself is requested.
  */
 
-/** Places that programs of the time used. */
-export const WELL_KNOWN: readonly string[] = ['/_etcd', '/_coreos.com']
+/** Hidden paths that software of the etcd v2 era used. */
+export const WELL_KNOWN_HIDDEN: readonly string[] = ['/_etcd', '/_coreos.com']
 
-/** More names than anybody hides; further ones are not followed, and the count says so. */
-const PLACES_MAX = 10_000
+/** Far more than any realistic cluster has. Further paths are not followed, and `missed` counts them. */
+const PATHS_MAX = 10_000
 
-/** The hidden places known so far. */
-export class HiddenPlaces {
+/** The hidden paths known so far. */
+export class HiddenPaths {
   readonly #under: string
-  readonly #places = new Set<string>()
-  /** As last asked for; undefined: another place is known since. */
-  #apart: readonly string[] | undefined
+  readonly #paths = new Set<string>()
+  /** The cached result of `toListSeparately`. It is reset when a path is added. */
+  #toList: readonly string[] | undefined
   #missed = 0
 
-  /** @param under Only what lies below this path counts. */
+  /** @param under Only paths below this one are tracked. */
   constructor(named: readonly string[], under: string) {
     this.#under = under
     for (const path of named) this.#add(path)
   }
 
-  /** In the order in which they became known. */
+  /** In the order of discovery. */
   get all(): readonly string[] {
-    return [...this.#places]
+    return [...this.#paths]
   }
 
-  /** Those that have to be listed by themselves: what lies in another one, and is not hidden there, comes with it. */
-  get apart(): readonly string[] {
-    this.#apart ??= this.all.filter((place) => !this.#isShown(place))
-    return this.#apart
+  /** The paths that need their own listing. A path that appears in the listing of another is left out. */
+  get toListSeparately(): readonly string[] {
+    this.#toList ??= this.all.filter((hiddenPath) => !this.#isListedByAncestor(hiddenPath))
+    return this.#toList
   }
 
-  /** Places beyond the bound. */
+  /** The number of paths dropped because of `PATHS_MAX`. */
   get missed(): number {
     return this.#missed
   }
 
-  /** Takes note of the path of an event; true when it led to a place that was not known. */
-  see(path: string): boolean {
-    let fresh = false
+  /** Records the hidden paths that lead to this key. Returns true if any of them is new. */
+  observe(path: string): boolean {
+    let isNew = false
     for (let at = path.indexOf('/_', this.#under === '/' ? 0 : this.#under.length); at >= 0; ) {
       const end = path.indexOf('/', at + 1)
-      const place = end < 0 ? path : path.slice(0, end)
-      if (this.#add(place)) fresh = true
+      const hiddenPath = end < 0 ? path : path.slice(0, end)
+      if (this.#add(hiddenPath)) isNew = true
       at = end < 0 ? -1 : path.indexOf('/_', end)
     }
-    return fresh
+    return isNew
   }
 
-  #isShown(place: string): boolean {
-    for (let at = place.lastIndexOf('/'); at >= 0 && !place.startsWith('/_', at); ) {
-      const above = place.slice(0, at) || '/'
-      if (above === this.#under || this.#places.has(above)) return true
-      at = at === 0 ? -1 : place.lastIndexOf('/', at - 1)
+  #isListedByAncestor(hiddenPath: string): boolean {
+    for (let at = hiddenPath.lastIndexOf('/'); at >= 0 && !hiddenPath.startsWith('/_', at); ) {
+      const above = hiddenPath.slice(0, at) || '/'
+      if (above === this.#under || this.#paths.has(above)) return true
+      at = at === 0 ? -1 : hiddenPath.lastIndexOf('/', at - 1)
     }
     return false
   }
 
-  #add(place: string): boolean {
-    if (this.#places.has(place) || !isWithin(this.#under, place)) return false
-    if (this.#places.size >= PLACES_MAX) {
+  #add(hiddenPath: string): boolean {
+    if (this.#paths.has(hiddenPath) || !isWithin(this.#under, hiddenPath)) return false
+    if (this.#paths.size >= PATHS_MAX) {
       this.#missed += 1
       return false
     }
-    this.#places.add(place)
-    this.#apart = undefined
+    this.#paths.add(hiddenPath)
+    this.#toList = undefined
     return true
   }
 }

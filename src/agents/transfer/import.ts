@@ -1,103 +1,102 @@
 /**
- * Copies the keys of a running cluster, and follows its changes until it is time to leave it.
+ * Copies the keys of a running cluster, and follows its changes until the cut-over.
  *
- * Owns: the order of things: know where the source stands, copy, follow, compare; beginning anew when changes were lost;
- * the end. Leaves to others: each of those (copy, feed, apply, verify).
+ * It reads the source's index, copies the tree, applies events, and verifies the result. If events were lost, it starts over.
  */
 import type { MusterClient } from '../../client/client.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { EventJson } from '../../client/keys/node.ts'
-import { applyEvents } from './apply.ts'
+import { applyEvents } from './apply-events.ts'
 import { copyTree } from './copy.ts'
 import type { CutOver } from './cut-over.ts'
+import { EventFeed } from './event-feed.ts'
 import { EventQueue } from './event-queue.ts'
-import { Feed } from './feed.ts'
-import { HiddenPlaces, WELL_KNOWN } from './hidden.ts'
+import { HiddenPaths, WELL_KNOWN_HIDDEN } from './hidden.ts'
 import { noteHidden, searchHidden } from './hidden-search.ts'
-import { LiveTree, requireThere } from './live-tree.ts'
+import { LiveTree, requirePathExists } from './live-tree.ts'
 import { NodeTable } from './node-table.ts'
-import { type Counts, newCounts, type Report } from './progress.ts'
-import { QuorumReader, type Reader } from './quorum-reader.ts'
-import { Retry } from './retry.ts'
-import { isOneCluster } from './same-cluster.ts'
+import { newCounts, type ProgressReporter, type TransferCounts } from './progress.ts'
+import { type ClusterReader, QuorumReader } from './quorum-reader.ts'
+import { Retrier } from './retry.ts'
+import { isSameCluster } from './same-cluster.ts'
 import { advanceIndex, type MovedIndex, moveIndex } from './store-index.ts'
-import { type Refusal, Target } from './target.ts'
+import { type RefusedWrite, TargetCluster } from './target.ts'
 import type { PathMap, TreeNode } from './tree.ts'
-import { TtlKeeper, type TtlKeeperPort } from './ttl-keeper.ts'
-import { type Verdict, verifyTrees } from './verify.ts'
+import { TtlKeeper, type TtlKeeperCallbacks } from './ttl-keeper.ts'
+import { type VerifyResult, verifyTrees } from './verify.ts'
 
-/** A listing that is cut is read again so often. */
+/** The most attempts to read a listing that is cut off. */
 const PASSES_MAX = 10
-/** Comparisons, with a pass between them, until a difference counts. */
-const VERDICTS_MAX = 2
-/** Longest wait for a change before the end is considered again. Milliseconds. */
-const LOOK_MS = 100
-/** Late looks at keys with a TTL are told no more often than this. Milliseconds. */
+/** The number of verifications, with a copy pass between them, before a difference is final. */
+const VERIFICATIONS_MAX = 2
+/** The longest wait for an event before the end conditions are checked again. */
+const POLL_INTERVAL_MS = 100
+/** The minimum interval between two reports of late TTL checks. */
 const LATE_NOTE_MS = 5_000
 
 export interface ImportOptions {
   readonly source: MusterClient
   readonly target: MusterClient
-  /** Copies what one member of the source has, though no majority confirms it. */
+  /** Copy the local state of one member of the source, without confirmation by a majority. */
   readonly isLocal?: boolean
   readonly paths: PathMap
-  /** Whether one listing of that side shows hidden keys (`listsHidden`). */
+  /** Whether a single listing of that cluster includes hidden keys (see `listsHidden`). */
   readonly sourceListsHidden: boolean
   readonly targetListsHidden: boolean
-  /** Hidden places that the user names, as paths of the source. */
+  /** Hidden paths that the user has named, as paths of the source. */
   readonly hiddenPaths: readonly string[]
   readonly mirror: boolean
   readonly concurrency: number
-  /** For how long a server that does not answer is waited for. Milliseconds. */
-  readonly patienceMs: number
-  /** How long nothing must have changed to count as quiet. Milliseconds. */
+  /** How long to keep retrying a server that does not respond. */
+  readonly retryTimeoutMs: number
+  /** How long the source must be unchanged for the cut-over mode `quiet`. */
   readonly quietMs: number
   readonly cutOver: CutOver
-  readonly report: Report
-  readonly counts?: Counts
-  /** Ends everything at once; `run` rejects with its reason. */
+  readonly report: ProgressReporter
+  readonly counts?: TransferCounts
+  /** Aborts the import immediately. `run` rejects with the signal's reason. */
   readonly signal: AbortSignal
 }
 
 export interface ImportResult {
-  readonly verdict: Verdict
+  readonly verdict: VerifyResult
   readonly index: MovedIndex
-  readonly refused: readonly Refusal[]
+  readonly refused: readonly RefusedWrite[]
   readonly refusedCount: number
 }
 
 /** One import from a live cluster. */
 export class LiveImport {
   readonly #options: ImportOptions
-  readonly #counts: Counts
+  readonly #counts: TransferCounts
   readonly #table = new NodeTable()
   readonly #ttls = new TtlKeeper()
-  readonly #hidden: HiddenPlaces
-  readonly #target: Target
-  readonly #source: Reader
-  readonly #sourceRetry: Retry
+  readonly #hidden: HiddenPaths
+  readonly #target: TargetCluster
+  readonly #source: ClusterReader
+  readonly #sourceRetry: Retrier
   readonly #sourceTree: LiveTree
   readonly #targetTree: LiveTree
-  /** Ends what runs beside: the feed, the keeper of TTLs. */
-  readonly #over = new AbortController()
+  /** Stops the background tasks, such as the `TtlKeeper`. */
+  readonly #shutdown = new AbortController()
   #failure: { readonly error: unknown } | undefined
-  #hasNewPlaces = false
-  /** Source and target are one cluster: its indexes are what they should be. */
-  #isCircle = false
+  #hasNewHiddenPaths = false
+  /** Source and target are the same cluster, so the index need not be raised. */
+  #isSameCluster = false
   #lastChangeMs = performance.now()
   #lateMs = Number.NEGATIVE_INFINITY
 
   constructor(options: ImportOptions) {
-    const { source, target, paths, report, patienceMs } = options
+    const { source, target, paths, report, retryTimeoutMs } = options
     this.#options = options
     this.#counts = options.counts ?? newCounts()
-    const signal = AbortSignal.any([options.signal, this.#over.signal])
-    const retry = (side: 'source' | 'target'): Retry =>
-      new Retry(side, patienceMs, signal, (error) => report.note('waiting', `the ${side}: ${error.message}`))
+    const signal = AbortSignal.any([options.signal, this.#shutdown.signal])
+    const retry = (side: 'source' | 'target'): Retrier =>
+      new Retrier(side, retryTimeoutMs, signal, (error) => report.note('waiting', `the ${side}: ${error.message}`))
     this.#source = options.isLocal === true ? source : new QuorumReader(source)
     this.#sourceRetry = retry('source')
-    this.#target = new Target(target, retry('target'))
-    this.#hidden = new HiddenPlaces([...WELL_KNOWN, ...options.hiddenPaths], paths.from)
+    this.#target = new TargetCluster(target, retry('target'))
+    this.#hidden = new HiddenPaths([...WELL_KNOWN_HIDDEN, ...options.hiddenPaths], paths.from)
     const listsHidden = options.sourceListsHidden
     const tree = { paths, hidden: this.#hidden }
     this.#sourceTree = new LiveTree({
@@ -111,61 +110,61 @@ export class LiveImport {
       ...tree,
       client: this.#target.reader,
       side: 'target',
-      // What the source would not list must not look like something that is too much.
+      // Keys that the source would not list must not appear as extra keys at the target.
       listsHidden: listsHidden && options.targetListsHidden,
       retry: this.#target.retry,
     })
   }
 
   /**
-   * Copies, follows as long as `cutOver` wishes, compares.
-   * @throws TransferError when a side is gone; ClientError that waiting will not mend; the signal's reason.
+   * Copies the keys, follows changes until `cutOver` ends that, and verifies the result.
+   * @throws TransferError if a cluster stays unreachable; ClientError that is not retriable; the signal's reason.
    */
   async run(): Promise<ImportResult> {
     const { source, target, paths, signal, report } = this.#options
     report.phase('looking')
-    // No retries: a wrong address should be told at once.
+    // No retries, so that a wrong address is reported immediately.
     await Promise.all([source.position({ signal }), target.position({ signal })])
-    const from = await this.#sourceRetry.ask(() => this.#source.position({ signal }))
-    const to = await this.#target.retry.ask(() => this.#target.reader.position({ signal }))
-    await this.#refuseCircle(from.clusterId, to.clusterId)
-    await this.#sourceRetry.ask(() => requireThere(this.#source, paths.from, { signal }))
-    // From the first copied key on, so that clients which look at both sides never see an index go back.
-    if (!this.#isCircle && to.index < from.index)
+    const from = await this.#sourceRetry.run(() => this.#source.position({ signal }))
+    const to = await this.#target.retry.run(() => this.#target.reader.position({ signal }))
+    await this.#rejectSelfCopy(from.clusterId, to.clusterId)
+    await this.#sourceRetry.run(() => requirePathExists(this.#source, paths.from, { signal }))
+    // Raise the index before the first key is copied, so that clients that use both clusters never see it go back.
+    if (!this.#isSameCluster && to.index < from.index)
       await advanceIndex(this.#target, from.index, this.#counts, !paths.isWhole)
-    const keeping = this.#beside(this.#ttls.run(this.#keeperPort(), this.#over.signal))
+    const keeping = this.#runInBackground(this.#ttls.run(this.#ttlCallbacks(), this.#shutdown.signal))
     try {
       if (this.#options.sourceListsHidden && !this.#options.targetListsHidden) await this.#findHidden()
       for (let isFirst = true; ; isFirst = false) {
-        const verdict = await this.#attempt(isFirst)
-        if (verdict !== undefined) return await this.#result(verdict)
+        const verification = await this.#attempt(isFirst)
+        if (verification !== undefined) return await this.#result(verification)
       }
     } finally {
-      this.#over.abort()
+      this.#shutdown.abort()
       await keeping
     }
   }
 
-  /** Reads the source for its hidden places, each of which has to be asked for at the target. */
+  /** Reads the source to find its hidden paths, each of which must be requested separately at the target. */
   async #findHidden(): Promise<void> {
-    await this.#patiently(async () => {
+    await this.#withRetry(async () => {
       const { nodes } = await this.#sourceTree.list(this.#options.signal)
-      for await (const _ of nodes) this.#check()
+      for await (const _ of nodes) this.#throwIfFailed()
     })
   }
 
-  /** What is copied into itself would be a change to copy. */
-  async #refuseCircle(from: string, to: string): Promise<void> {
+  /** Copying a subtree into itself would create new changes to copy, without end. */
+  async #rejectSelfCopy(from: string, to: string): Promise<void> {
     const { source, target, paths, isLocal = false, signal } = this.#options
     if (from !== to) return
     const overlap = paths.toTarget(paths.to) !== undefined || paths.toSource(paths.from) !== undefined
-    this.#isCircle = await isOneCluster(source, target, isLocal, signal)
-    if (this.#isCircle && overlap)
+    this.#isSameCluster = await isSameCluster(source, target, isLocal, signal)
+    if (this.#isSameCluster && overlap)
       throw new RangeError(`source and target are the same cluster, and "${paths.to}" lies in what is copied`)
   }
 
-  /** Copies and follows until the end, or until changes were lost: undefined. */
-  async #attempt(isFirst: boolean): Promise<Verdict | undefined> {
+  /** Copies and follows until the cut-over. Returns undefined if events were lost. */
+  async #attempt(isFirst: boolean): Promise<VerifyResult | undefined> {
     const { report, signal, sourceListsHidden, targetListsHidden } = this.#options
     const ending = new AbortController()
     const { feed, queue, feeding } = await this.#startFeed(isFirst, AbortSignal.any([signal, ending.signal]))
@@ -190,11 +189,11 @@ export class LiveImport {
   async #startFeed(
     isFirst: boolean,
     signal: AbortSignal,
-  ): Promise<{ feed: Feed; queue: EventQueue; feeding: Promise<void> }> {
+  ): Promise<{ feed: EventFeed; queue: EventQueue; feeding: Promise<void> }> {
     const { source, paths, sourceListsHidden } = this.#options
     const fromIndex = isFirst && !sourceListsHidden ? await this.#searchHidden() : (await this.#position()) + 1
     const queue = new EventQueue()
-    const feed = new Feed({
+    const feed = new EventFeed({
       source,
       path: paths.from,
       fromIndex,
@@ -202,7 +201,7 @@ export class LiveImport {
       retry: this.#sourceRetry,
       onEvent: (event) => this.#onEvent(event),
     })
-    return { feed, queue, feeding: this.#beside(feed.run(signal)) }
+    return { feed, queue, feeding: this.#runInBackground(feed.run(signal)) }
   }
 
   #searchHidden(): Promise<number> {
@@ -213,8 +212,8 @@ export class LiveImport {
 
   #copy(): Promise<number> {
     const { mirror, concurrency, signal } = this.#options
-    return this.#patiently(() => {
-      this.#hasNewPlaces = false
+    return this.#withRetry(() => {
+      this.#hasNewHiddenPaths = false
       return copyTree({
         source: this.#sourceTree,
         targetTree: this.#targetTree,
@@ -229,8 +228,8 @@ export class LiveImport {
     })
   }
 
-  /** A pass over a tree, again when a listing was cut off. */
-  async #patiently<T>(pass: () => Promise<T>): Promise<T> {
+  /** Runs a pass over a tree, and retries if a listing is cut off. */
+  async #withRetry<T>(pass: () => Promise<T>): Promise<T> {
     const { report } = this.#options
     for (let passes = 1; ; passes += 1) {
       try {
@@ -242,20 +241,20 @@ export class LiveImport {
     }
   }
 
-  /** Carries changes over until the end, and compares. Undefined: changes were lost. */
-  async #follow(feed: Feed, queue: EventQueue, copiedIndex: number): Promise<Verdict | undefined> {
+  /** Applies events until the cut-over, and verifies. Returns undefined if events were lost. */
+  async #follow(feed: EventFeed, queue: EventQueue, copiedIndex: number): Promise<VerifyResult | undefined> {
     const { target, paths, cutOver } = { ...this.#options, target: this.#target }
     const { mirror, concurrency, report } = this.#options
     const own = { targetTree: this.#targetTree, table: this.#table, counts: this.#counts, ttls: this.#ttls }
     const options = { target, paths, mirror, concurrency, ...own }
     let goal: number | undefined
-    let saidQuiet = false
-    let verdicts = 0
+    let hasReportedQuiet = false
+    let verifications = 0
     let verifying: Promise<void> | undefined
-    let verdict: Verdict | undefined
+    let verification: VerifyResult | undefined
     let since = copiedIndex
     for (;;) {
-      this.#check()
+      this.#throwIfFailed()
       if (queue.lost !== undefined) {
         report.note('resync', `${queue.lost}; comparing everything again`)
         await verifying
@@ -264,46 +263,46 @@ export class LiveImport {
       const events = queue.take().filter(({ index }) => index > since)
       this.#counts.behind = events.length + feed.behind
       if (events.length > 0) await applyEvents(events, options)
-      if (this.#hasNewPlaces && verifying === undefined) since = Math.max(since, await this.#copy())
-      if (verdict !== undefined) {
-        if (verdict.equal || verdicts >= VERDICTS_MAX) return verdict
-        verdict = undefined
+      if (this.#hasNewHiddenPaths && verifying === undefined) since = Math.max(since, await this.#copy())
+      if (verification !== undefined) {
+        if (verification.equal || verifications >= VERIFICATIONS_MAX) return verification
+        verification = undefined
         since = Math.max(since, await this.#copy())
       }
-      if (cutOver.wish === 'quiet' && !saidQuiet) {
-        saidQuiet = true
+      if (cutOver.mode === 'quiet' && !hasReportedQuiet) {
+        hasReportedQuiet = true
         report.note('quiet', 'waiting until nothing changes at the source')
       }
       if (queue.length === 0 && verifying === undefined) {
-        goal ??= cutOver.wish === 'now' ? await this.#position() : undefined
+        goal ??= cutOver.mode === 'now' ? await this.#position() : undefined
         if (this.#mayEnd(feed, goal)) {
-          // muster tells no watcher of hidden keys, so their last changes come with a pass.
+          // muster sends watchers no events for hidden keys, so a final pass copies their last changes.
           if (this.#options.sourceListsHidden) since = Math.max(since, await this.#copy())
           report.phase('verifying')
-          verdicts += 1
+          verifications += 1
           const comparing = this.#verify().then((found) => {
-            verdict = found
+            verification = found
             verifying = undefined
           })
-          verifying = this.#beside(comparing)
+          verifying = this.#runInBackground(comparing)
         }
       }
-      await queue.changed(LOOK_MS)
+      await queue.changed(POLL_INTERVAL_MS)
     }
   }
 
-  #mayEnd(feed: Feed, goal: number | undefined): boolean {
+  #mayEnd(feed: EventFeed, goal: number | undefined): boolean {
     const { cutOver, quietMs } = this.#options
     if (goal !== undefined) return feed.nextIndex > goal
-    if (cutOver.wish !== 'quiet') return false
+    if (cutOver.mode !== 'quiet') return false
     return feed.behind === 0 && performance.now() - this.#lastChangeMs >= quietMs
   }
 
   async #position(): Promise<number> {
-    return (await this.#sourceRetry.ask((signal) => this.#source.position({ signal }))).index
+    return (await this.#sourceRetry.run((signal) => this.#source.position({ signal }))).index
   }
 
-  #verify(): Promise<Verdict> {
+  #verify(): Promise<VerifyResult> {
     const { mirror, signal } = this.#options
     return verifyTrees({
       source: this.#sourceTree,
@@ -320,21 +319,21 @@ export class LiveImport {
     })
   }
 
-  async #peekSource(source: Reader, path: string): Promise<TreeNode | undefined> {
+  async #peekSource(source: ClusterReader, path: string): Promise<TreeNode | undefined> {
     const from = this.#options.paths.toSource(path)
     if (from === undefined) return undefined
-    const node = await this.#sourceRetry.ask((signal) => source.peek(from, { signal }))
+    const node = await this.#sourceRetry.run((signal) => source.peek(from, { signal }))
     return node === undefined ? undefined : { ...node, path }
   }
 
-  #keeperPort(): TtlKeeperPort {
+  #ttlCallbacks(): TtlKeeperCallbacks {
     return {
-      // Too many for quorum reads, each of which etcd writes to its log. The comparison at the end finds what was stale.
+      // These are too many for quorum reads, each of which etcd writes to its log. The final verification detects stale results.
       lookUp: (path: string) => this.#peekSource(this.#options.source, path),
       refresh: async (node: TreeNode, ttlSeconds: number): Promise<void> => {
-        if (!(await this.#target.refresh(node, ttlSeconds))) await this.#target.putAgain(node)
+        if (!(await this.#target.refresh(node, ttlSeconds))) await this.#target.recreate(node)
       },
-      late: (count: number): void => {
+      onLate: (count: number): void => {
         const nowMs = performance.now()
         if (nowMs - this.#lateMs < LATE_NOTE_MS) return
         this.#lateMs = nowMs
@@ -347,27 +346,27 @@ export class LiveImport {
   #onEvent(event: EventJson): void {
     this.#lastChangeMs = performance.now()
     const { sourceListsHidden, report } = this.#options
-    if (!sourceListsHidden && noteHidden(event.node.key ?? '/', this.#hidden, report)) this.#hasNewPlaces = true
+    if (!sourceListsHidden && noteHidden(event.node.key ?? '/', this.#hidden, report)) this.#hasNewHiddenPaths = true
   }
 
-  /** Lets something run beside; its failure ends the import. */
-  #beside(work: Promise<void>): Promise<void> {
+  /** Runs a task in the background. If it fails, the import ends. */
+  #runInBackground(work: Promise<void>): Promise<void> {
     return work.catch((error: unknown) => {
       this.#failure ??= { error }
     })
   }
 
-  #check(): void {
+  #throwIfFailed(): void {
     this.#options.signal.throwIfAborted()
     if (this.#failure !== undefined) throw this.#failure.error
   }
 
-  async #result(verdict: Verdict): Promise<ImportResult> {
+  async #result(verification: VerifyResult): Promise<ImportResult> {
     const { concurrency, signal, paths } = this.#options
     const target = this.#target
-    const { inOrderIndex: inOrder } = verdict
+    const { inOrderIndex: inOrder } = verification
     const source = await this.#position()
-    const index = this.#isCircle
+    const index = this.#isSameCluster
       ? { inOrder, source, target: source, isBegunAnew: false }
       : await moveIndex({
           target,
@@ -378,6 +377,6 @@ export class LiveImport {
           signal,
           keepsHistory: !paths.isWhole,
         })
-    return { verdict, index, refused: target.refused, refusedCount: target.refusedCount }
+    return { verdict: verification, index, refused: target.refused, refusedCount: target.refusedCount }
   }
 }

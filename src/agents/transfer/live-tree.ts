@@ -1,8 +1,6 @@
 /**
- * The tree of a running cluster.
- *
- * Owns: which requests together show a subtree with its hidden keys, under the paths of the target. Leaves to others: which
- * hidden places there are (hidden), following changes (feed).
+ * Reads a subtree of a running cluster, including its hidden keys, and maps its paths to those of the target. `hidden.ts` tracks the hidden
+ * paths.
  */
 import { ErrorCode } from '../../api.ts'
 import type { MusterClient } from '../../client/client.ts'
@@ -11,14 +9,14 @@ import type { CallOptions } from '../../client/keys/key-options.ts'
 import type { ListedNode } from '../../client/keys/listing-parser.ts'
 import type { Listing } from '../../client/keys/listing-stream.ts'
 import { TransferError } from './errors.ts'
-import type { HiddenPlaces } from './hidden.ts'
-import type { Reader } from './quorum-reader.ts'
-import type { Retry } from './retry.ts'
-import type { PathMap, Tree, TreeListing, TreeNode } from './tree.ts'
+import type { HiddenPaths } from './hidden.ts'
+import type { ClusterReader } from './quorum-reader.ts'
+import type { Retrier } from './retry.ts'
+import type { PathMap, ReadableTree, TreeListing, TreeNode } from './tree.ts'
 
 /**
- * Whether a server lists hidden keys to us: muster does, to root where authentication is enabled.
- * @throws ClientError when nobody answers.
+ * Whether a server lists hidden keys for this client. muster does, but only for root if authentication is enabled.
+ * @throws ClientError if no server responds.
  */
 export async function listsHidden(client: MusterClient, options: CallOptions = {}): Promise<boolean> {
   try {
@@ -32,11 +30,11 @@ export async function listsHidden(client: MusterClient, options: CallOptions = {
 }
 
 /**
- * Makes sure that there is something at a path that somebody named: a word that was mistyped must not pass for an empty tree.
- * @throws TransferError MUSTER_TRANSFER_NOTHING_THERE when nothing is; ClientError.
+ * Checks that a path given by the user exists, so that a typo is not mistaken for an empty tree.
+ * @throws TransferError MUSTER_TRANSFER_NOTHING_THERE if it does not; ClientError.
  */
-export async function requireThere(
-  client: Reader,
+export async function requirePathExists(
+  client: ClusterReader,
   path: string,
   options: CallOptions,
   byListing = false,
@@ -46,7 +44,7 @@ export async function requireThere(
   if (found === undefined) throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `the source has nothing at ${path}`)
 }
 
-async function beginListing(client: Reader, path: string, options: CallOptions): Promise<Listing> {
+async function beginListing(client: ClusterReader, path: string, options: CallOptions): Promise<Listing> {
   const listing = await client.list(path, { ...options, hidden: true })
   for await (const _ of listing.nodes) break
   return listing
@@ -58,19 +56,19 @@ function ifAbsent(error: unknown): undefined {
 }
 
 export interface LiveTreeOptions {
-  readonly client: Reader
+  readonly client: ClusterReader
   readonly paths: PathMap
-  /** The side of `paths` on which this cluster is. */
+  /** Whether this cluster is the source or the target of `paths`. */
   readonly side: 'source' | 'target'
-  /** Whether one listing shows hidden keys too (`listsHidden`); otherwise each known place is listed by itself. */
+  /** Whether a single listing includes hidden keys (see `listsHidden`). Otherwise each known hidden path is listed separately. */
   readonly listsHidden: boolean
-  /** Known places, as paths of the source. A source that lists all of them adds those that it shows. */
-  readonly hidden: HiddenPlaces
-  readonly retry: Retry
+  /** The known hidden paths, as paths of the source. If the source lists hidden keys, their paths are added. */
+  readonly hidden: HiddenPaths
+  readonly retry: Retrier
 }
 
-/** Reads a subtree of a cluster. What is not there has no nodes. */
-export class LiveTree implements Tree {
+/** Reads a subtree of a cluster. A missing subtree has no nodes. */
+export class LiveTree implements ReadableTree {
   readonly #options: LiveTreeOptions
 
   constructor(options: LiveTreeOptions) {
@@ -81,54 +79,56 @@ export class LiveTree implements Tree {
     const { paths, side } = this.#options
     const root = side === 'source' ? paths.from : paths.to
     const first = await this.#open(root, signal)
-    if (first !== undefined) return { ...first, nodes: this.#all(first, signal) }
+    if (first !== undefined) return { ...first, nodes: this.#withHiddenPaths(first, signal) }
     const { client, retry } = this.#options
-    const position = await retry.ask((asked) => client.position({ signal: signal ?? asked }))
-    return { ...position, nodes: this.#all(undefined, signal) }
+    const position = await retry.run((retrySignal) => client.position({ signal: signal ?? retrySignal }))
+    return { ...position, nodes: this.#withHiddenPaths(undefined, signal) }
   }
 
-  /** What is at and below a path of this cluster, hidden places too. @throws as `list`. */
+  /** Yields the nodes at and below a path of this cluster, including hidden paths. @throws as `list`. */
   async *below(path: string, signal?: AbortSignal): AsyncGenerator<readonly TreeNode[], void, void> {
-    yield* this.#all(await this.#open(path, signal), signal, path)
+    yield* this.#withHiddenPaths(await this.#open(path, signal), signal, path)
   }
 
-  /** @param under Only hidden places below this path of this cluster; undefined: all. */
-  async *#all(
+  /** @param under Include only the hidden paths below this path of this cluster. Undefined includes all. */
+  async *#withHiddenPaths(
     first: Listing | undefined,
     signal: AbortSignal | undefined,
     under?: string,
   ): AsyncGenerator<readonly TreeNode[], void, void> {
-    if (first !== undefined) yield* this.#rename(first.nodes)
+    if (first !== undefined) yield* this.#toTargetNodes(first.nodes)
     if (this.#options.listsHidden) return
     const { hidden, paths, side } = this.#options
-    for (const place of hidden.apart) {
-      const path = side === 'source' ? place : paths.toTarget(place)
+    for (const hiddenPath of hidden.toListSeparately) {
+      const path = side === 'source' ? hiddenPath : paths.toTarget(hiddenPath)
       if (path === undefined || (under !== undefined && !path.startsWith(`${under}/`))) continue
       const listing = await this.#open(path, signal)
-      if (listing !== undefined) yield* this.#rename(listing.nodes)
+      if (listing !== undefined) yield* this.#toTargetNodes(listing.nodes)
     }
   }
 
   async #open(path: string, signal: AbortSignal | undefined): Promise<Listing | undefined> {
     try {
       const { client, listsHidden: hidden, retry } = this.#options
-      return await retry.ask((asked) => client.list(path, { hidden, signal: signal ?? asked }))
+      return await retry.run((retrySignal) => client.list(path, { hidden, signal: signal ?? retrySignal }))
     } catch (error) {
       return ifAbsent(error)
     }
   }
 
-  async *#rename(batches: AsyncIterable<readonly ListedNode[]>): AsyncGenerator<readonly TreeNode[], void, void> {
+  async *#toTargetNodes(
+    batches: AsyncIterable<readonly ListedNode[]>,
+  ): AsyncGenerator<readonly TreeNode[], void, void> {
     const { paths, side, listsHidden, hidden } = this.#options
-    const renderedMs = performance.now()
+    const listedAtMs = performance.now()
     for await (const batch of batches) {
       const nodes: TreeNode[] = []
-      const agedS = Math.floor((performance.now() - renderedMs) / 1000)
+      const agedS = Math.floor((performance.now() - listedAtMs) / 1000)
       for (const node of batch) {
-        if (listsHidden && side === 'source') hidden.see(node.path)
+        if (listsHidden && side === 'source') hidden.observe(node.path)
         const path = side === 'source' ? paths.toTarget(node.path) : node.path
         if (path === undefined || path === '/') continue
-        const ttlSeconds = aged(node.ttlSeconds, agedS)
+        const ttlSeconds = remainingTtl(node.ttlSeconds, agedS)
         const isSame = path === node.path && ttlSeconds === node.ttlSeconds
         nodes.push(isSame ? node : { path, dir: node.dir, value: node.value, ttlSeconds })
       }
@@ -138,9 +138,9 @@ export class LiveTree implements Tree {
 }
 
 /**
- * What is left of a time that was rendered so long ago: a large listing takes minutes to arrive. Whoever should be due by now
- * may as well have been refreshed, and gets the time that was told: events and the keeper know better soon.
+ * Subtracts the age of the listing from a TTL, since a large listing takes minutes to arrive. A key that would have expired by now may have
+ * been refreshed, so it keeps its listed TTL. Events and the `TtlKeeper` soon correct it.
  */
-function aged(ttlSeconds: number | undefined, agedS: number): number | undefined {
+function remainingTtl(ttlSeconds: number | undefined, agedS: number): number | undefined {
   return ttlSeconds !== undefined && ttlSeconds > agedS ? ttlSeconds - agedS : ttlSeconds
 }

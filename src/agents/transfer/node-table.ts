@@ -1,56 +1,56 @@
 /**
- * What is known of each path, for millions of them: a hash table of fingerprints in typed arrays.
+ * A hash table in typed arrays that holds the state of millions of paths.
  *
- * Owns: some 21 bytes a slot, slots in powers of two, so 30 to 60 bytes a node. Leaves to others: what marks mean (copy,
- * verify). Paths and values are not kept: whoever needs the name of an entry reads the tree again.
+ * A slot takes 21 bytes, and the number of slots is a power of two, so a node takes 30 to 60 bytes. Paths and values are not stored. To get
+ * the name of an entry, read the tree again.
  *
- * 64 bits stand for a path and 64 for a node's content. Among a million paths the odds that two meet are one in 30 million.
+ * A path and a node's content are each represented by a 64-bit hash. Among a million paths, the chance of a collision is one in 30 million.
  */
 import assert from 'node:assert'
-import type { Print } from './fingerprint.ts'
+import type { Fingerprint } from './fingerprint.ts'
 
 const SLOTS_MIN = 1 << 12
-/** A table beyond 100 million nodes is not what this tool is for. */
+/** Imports of more than 100 million nodes are not supported. */
 const SLOTS_MAX = 1 << 28
 const FILL_MAX = 0.7
 
-/** Marks of an entry. Free to combine. */
-export const Mark = {
-  /** The last listing of the target had it. */
+/** The bit flags of an entry. */
+export const NodeFlag = {
+  /** The path was in the last listing of the target. */
   target: 1,
-  /** The last listing of the source had it. */
+  /** The path was in the last listing of the source. */
   source: 2,
-  /** This run copied it, or found it equal: it may remove it when the source does. */
+  /** This run copied the node, or found it equal. So it may remove the node when the source does. */
   imported: 4,
-  /** At the target it is a directory. */
+  /** The path is a directory at the target. */
   directory: 8,
-  /** An event brought its content, since a comparison began. */
+  /** An event has set the content since the current verification began. */
   changed: 16,
 } as const
 
-/** Entries by path. A slot number is good until the next `put`. */
+/** Entries by path. A slot number is valid until the next `put`. */
 export class NodeTable {
   #words = new Int32Array(SLOTS_MIN * 4)
-  #due = new Int32Array(SLOTS_MIN)
+  #expiry = new Int32Array(SLOTS_MIN)
   #marks = new Uint8Array(SLOTS_MIN)
   #slots = SLOTS_MIN
   #size = 0
 
-  /** Entries. */
+  /** The number of entries. */
   get size(): number {
     return this.#size
   }
 
-  /** The slot of a path; -1 when it is not known. @param path of `printOfPath`. */
-  find(path: Print): number {
-    const slot = this.#seek(path.a, path.b)
+  /** Returns the slot of a path, or -1 if it is unknown. @param path The result of `hashPath`. */
+  find(path: Fingerprint): number {
+    const slot = this.#probe(path.a, path.b)
     return this.#isFree(slot) ? -1 : slot
   }
 
-  /** The slot of a path, new when it was not known; its content becomes `content`. */
-  put(path: Print, content: Print): number {
+  /** Sets the content of a path, adding an entry if needed. Returns its slot. */
+  put(path: Fingerprint, content: Fingerprint): number {
     if (this.#size >= this.#slots * FILL_MAX) this.#grow()
-    const slot = this.#seek(path.a, path.b)
+    const slot = this.#probe(path.a, path.b)
     if (this.#isFree(slot)) {
       this.#size += 1
       this.#words[slot * 4] = path.a
@@ -61,7 +61,7 @@ export class NodeTable {
     return slot
   }
 
-  hasContent(slot: number, content: Print): boolean {
+  hasContent(slot: number, content: Fingerprint): boolean {
     return this.#words[slot * 4 + 2] === content.a && this.#words[slot * 4 + 3] === content.b
   }
 
@@ -77,7 +77,7 @@ export class NodeTable {
     this.#marks[slot] = (this.#marks[slot] as number) & ~mark
   }
 
-  /** Takes a mark from all entries. */
+  /** Clears a flag on all entries. */
   unmarkAll(mark: number): void {
     for (let slot = 0; slot < this.#slots; slot += 1) this.unmark(slot, mark)
   }
@@ -92,18 +92,18 @@ export class NodeTable {
     return count
   }
 
-  /** When the target's node falls due, in seconds of whatever clock the caller uses. */
-  due(slot: number): number {
-    return this.#due[slot] as number
+  /** When the target's node expires, in seconds of the caller's clock. */
+  expiry(slot: number): number {
+    return this.#expiry[slot] as number
   }
 
-  setDue(slot: number, seconds: number): void {
-    this.#due[slot] = Math.min(seconds, 0x7fff_ffff)
+  setExpiry(slot: number, seconds: number): void {
+    this.#expiry[slot] = Math.min(seconds, 0x7fff_ffff)
   }
 
-  #seek(high: number, low: number): number {
+  #probe(high: number, low: number): number {
     const mask = this.#slots - 1
-    // Bit 0 of the second word says that a slot is taken, so it takes no part.
+    // Bit 0 of the second word marks a slot as occupied, so it is not part of the hash.
     const wanted = low | 1
     let slot = (high ^ (low >>> 1)) & mask
     while (!this.#isFree(slot)) {
@@ -118,18 +118,18 @@ export class NodeTable {
   }
 
   #grow(): void {
-    const before = { words: this.#words, due: this.#due, marks: this.#marks, slots: this.#slots }
+    const before = { words: this.#words, due: this.#expiry, marks: this.#marks, slots: this.#slots }
     this.#slots *= 2
     assert(this.#slots <= SLOTS_MAX, 'a tree of more than 100 million nodes')
     this.#words = new Int32Array(this.#slots * 4)
-    this.#due = new Int32Array(this.#slots)
+    this.#expiry = new Int32Array(this.#slots)
     this.#marks = new Uint8Array(this.#slots)
     for (let from = 0; from < before.slots; from += 1) {
       const low = before.words[from * 4 + 1] as number
       if ((low & 1) === 0) continue
-      const to = this.#seek(before.words[from * 4] as number, low)
+      const to = this.#probe(before.words[from * 4] as number, low)
       this.#words.set(before.words.subarray(from * 4, from * 4 + 4), to * 4)
-      this.#due[to] = before.due[from] as number
+      this.#expiry[to] = before.due[from] as number
       this.#marks[to] = before.marks[from] as number
     }
   }

@@ -1,46 +1,43 @@
 /**
- * How far a transfer is, for whoever shows it.
- *
- * Owns: the names of phases and counts, and the port through which a transfer speaks. Leaves to others: bars and lines (the
- * command).
+ * The phases and counters of an import or export, and the interface through which it reports progress. The CLI displays them.
  */
 
-export type Phase = 'looking' | 'copying' | 'following' | 'verifying' | 'writing' | 'done'
+export type TransferPhase = 'looking' | 'copying' | 'following' | 'verifying' | 'writing' | 'done'
 
-/** Numbers that grow, but where it says otherwise; the transfer counts, the display reads. */
-export interface Counts {
+/** Counters that the transfer updates and the display reads. They only increase, unless noted. */
+export interface TransferCounts {
   /** Nodes read from the source. */
   read: number
   /** Nodes found equal at the target. */
   equal: number
   written: number
   removed: number
-  /** Times that the target was asked to take its index further, and did not refuse: whether it did may not be known. */
+  /** Requests to raise the target's index that were not rejected. It may be unknown whether they took effect. */
   advanced: number
-  /** Nodes that fell due on the way. */
+  /** Nodes that expired during the transfer. */
   expired: number
-  /** Changes of the source that were carried over. */
+  /** Events of the source that were applied. */
   events: number
-  /** Changes known and not yet carried over. Not a sum. */
+  /** Events that are known but not yet applied. This is a gauge. */
   behind: number
   /** Nodes compared. */
   compared: number
-  /** Nodes that differed and are still looked at again. Not a sum. */
+  /** Nodes that differed and are still being rechecked. This is a gauge. */
   left: number
 }
 
-export function newCounts(): Counts {
+export function newCounts(): TransferCounts {
   return {
     ...{ read: 0, equal: 0, written: 0, removed: 0, advanced: 0 },
     ...{ expired: 0, events: 0, behind: 0, compared: 0, left: 0 },
   }
 }
 
-/** What a transfer says of itself. */
-export interface Report {
+/** Receives the progress of a transfer. */
+export interface ProgressReporter {
   /** Called when a phase begins. */
-  phase(phase: Phase): void
-  /** One sentence for people; `code` tells machines which. */
+  phase(phase: TransferPhase): void
+  /** Reports a human-readable message, with a machine-readable `code`. */
   note(code: NoteCode, text: string): void
 }
 

@@ -1,8 +1,8 @@
 /**
- * Reads that include every write that was acknowledged before they began.
+ * Linearizable reads: they include every write that was acknowledged before they began.
  *
- * Each begins with a quorum read of an absent key, and then goes to the member that answered. A member that is cut off fails the quorum
- * read, so the client moves on to another. The listing itself cannot ask for a quorum: `/muster/v1/export` has no such parameter.
+ * Each starts with a quorum read of an absent key, and then goes to the member that responded. A member that is cut off fails the quorum
+ * read, so the client moves on to another. The listing itself cannot request a quorum, because `/muster/v1/export` has no such parameter.
  */
 import { ErrorCode } from '../../api.ts'
 import type { MusterClient } from '../../client/client.ts'
@@ -13,18 +13,18 @@ import type { Position } from '../../client/watch/history.ts'
 import { discontinuity } from '../../platform/lineage.ts'
 import { TransferError } from './errors.ts'
 
-/** A plain client is one too. It returns what one member has. */
-export type Reader = Pick<MusterClient, 'position' | 'list' | 'peek'>
+/** A plain client also implements this, and returns the local state of one member. */
+export type ClusterReader = Pick<MusterClient, 'position' | 'list' | 'peek'>
 
 const BARRIER = '/v2/keys/_muster_position?quorum=true'
 
 /** A member that has all acknowledged writes, and their store index. */
-interface Confirmed {
+interface UpToDateMember {
   readonly endpoint: string
   readonly index: number
 }
 
-export class QuorumReader implements Reader {
+export class QuorumReader implements ClusterReader {
   readonly #client: MusterClient
   #latest: Position | undefined
 
@@ -32,54 +32,55 @@ export class QuorumReader implements Reader {
     this.#client = client
   }
 
-  position: Reader['position'] = (options = {}) =>
+  position: ClusterReader['position'] = (options = {}) =>
     this.#checked(options, (endpoint) => this.#client.position({ ...options, endpoint }))
 
-  list: Reader['list'] = (path, options = {}) =>
+  list: ClusterReader['list'] = (path, options = {}) =>
     this.#checked(options, (endpoint) => this.#client.list(path, { ...options, endpoint }))
 
-  peek: Reader['peek'] = async (path, options = {}) => {
-    const { endpoint } = await confirm(this.#client, options.signal)
+  peek: ClusterReader['peek'] = async (path, options = {}) => {
+    const { endpoint } = await readBarrier(this.#client, options.signal)
     return this.#client.peek(path, { ...options, endpoint })
   }
 
-  /** @throws TransferError if the cluster is no longer the one of the earlier reads. */
+  /** @throws TransferError if the cluster was replaced since the earlier reads. */
   async #checked<T extends Position>({ signal }: CallOptions, read: (endpoint: string) => Promise<T>): Promise<T> {
     const before = this.#latest
-    const { endpoint, index } = await confirm(this.#client, signal)
+    const { endpoint, index } = await readBarrier(this.#client, signal)
     const result = await read(endpoint)
     // A proxy may send the two requests to different members.
-    if (result.index < index) throw unconfirmed(`${endpoint} is at index ${result.index}, and the cluster at ${index}`)
+    if (result.index < index)
+      throw noQuorumError(`${endpoint} is at index ${result.index}, and the cluster at ${index}`)
     const why = before && discontinuity(before, result)
     if (why !== undefined) {
-      const sentence = `${endpoint} no longer has the cluster that this command began with: ${why}`
-      throw new TransferError('MUSTER_TRANSFER_CLUSTER_REPLACED', sentence)
+      const message = `${endpoint} no longer has the cluster that this command began with: ${why}`
+      throw new TransferError('MUSTER_TRANSFER_CLUSTER_REPLACED', message)
     }
     this.#latest = { clusterId: result.clusterId, index: result.index }
     return result
   }
 }
 
-/** @throws ClientError, which is retriable while no majority answers. */
-export async function confirm(client: MusterClient, signal: AbortSignal | undefined): Promise<Confirmed> {
+/** @throws ClientError, which is retriable while there is no quorum. */
+export async function readBarrier(client: MusterClient, signal: AbortSignal | undefined): Promise<UpToDateMember> {
   try {
     const { status, text, endpoint, denial } = await client.request('GET', BARRIER, { signal })
     if (status === 200) return { endpoint, index: 0 }
     const error = errorOf({ status, text, denial, index: 0, reads: true, earlier: undefined })
     if (error.code === ErrorCode.keyNotFound) return { endpoint, index: error.index }
-    const confirmed = status === 401 ? await confirmBySnapshot(client, signal) : undefined
+    const confirmed = status === 401 ? await readBarrierBySnapshot(client, signal) : undefined
     if (confirmed === undefined) throw error
     return confirmed
   } catch (error) {
-    throw lacksQuorum(error) ? unconfirmed(error.message) : error
+    throw lacksQuorum(error) ? noQuorumError(error.message) : error
   }
 }
 
-/** The role for backups may read no key. The only quorum read that it gets is the one with which a snapshot begins. */
-async function confirmBySnapshot(
+/** The role for backups may not read any key. Its only quorum read is the one at the start of a snapshot. */
+async function readBarrierBySnapshot(
   client: MusterClient,
   signal: AbortSignal | undefined,
-): Promise<Confirmed | undefined> {
+): Promise<UpToDateMember | undefined> {
   try {
     const { endpoint, index, bytes } = await client.openBackup({ signal })
     for await (const _ of bytes) break
@@ -90,14 +91,14 @@ async function confirmBySnapshot(
   }
 }
 
-/** Without a majority, a member fails a quorum read or lets it wait. */
+/** Without a majority, a quorum read fails or times out. */
 function lacksQuorum(error: unknown): error is ClientError {
   return (
     error instanceof ClientError && (error.code === ErrorCode.raftInternal || error.code === 'MUSTER_CLIENT_TIMEOUT')
   )
 }
 
-function unconfirmed(reason: string): ClientError {
+function noQuorumError(reason: string): ClientError {
   return new ClientError('MUSTER_CLIENT_NO_LEADER', `no majority confirms that the keys are current (${reason})`, {
     definite: true,
     retriable: true,

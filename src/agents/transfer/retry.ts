@@ -1,8 +1,5 @@
 /**
- * Asking again for as long as it makes sense.
- *
- * Owns: the backoff, and the timeout. Everything that a transfer asks may be asked twice: it reads, or writes what it
- * wrote before.
+ * Retries requests with backoff, up to a timeout. Every request of a transfer is idempotent.
  */
 import pRetry from 'p-retry'
 import { ApiError, ClientError } from '../../client/errors.ts'
@@ -10,16 +7,16 @@ import { TransferError } from './errors.ts'
 
 const BACKOFF = { retries: Number.POSITIVE_INFINITY, minTimeout: 35, maxTimeout: 2_000, randomize: true }
 
-/** Repeats calls that fail for a reason that may pass. */
-export class Retry {
+/** Repeats calls that fail with a transient error. */
+export class Retrier {
   readonly #side: 'source' | 'target'
   readonly #msMax: number
   readonly #signal: AbortSignal
   readonly #onWait: (error: ClientError) => void
 
   /**
-   * @param msMax for how long one call is repeated.
-   * @param onWait hears of each failure that is waited out.
+   * @param msMax How long one call is retried.
+   * @param onWait Called with each failure that is retried.
    */
   constructor(side: 'source' | 'target', msMax: number, signal: AbortSignal, onWait: (error: ClientError) => void) {
     this.#side = side
@@ -29,10 +26,10 @@ export class Retry {
   }
 
   /**
-   * What `call` gives.
-   * @throws TransferError after the timeout; the signal's reason; what the call throws when asking again will not help.
+   * Returns the result of `call`.
+   * @throws TransferError after the timeout; the signal's reason; the call's error if it is not retriable.
    */
-  ask<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  run<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const signal = this.#signal
     const endMs = performance.now() + this.#msMax
     return pRetry(() => call(signal), {
@@ -42,13 +39,13 @@ export class Retry {
         signal.throwIfAborted()
         if (!(error instanceof ClientError) || !error.retriable) throw error
         if (error instanceof ApiError && error.keyLimit !== undefined) throw error
-        if (performance.now() > endMs) throw this.#gone(error)
+        if (performance.now() > endMs) throw this.#unreachableError(error)
         this.#onWait(error)
       },
     })
   }
 
-  #gone(error: ClientError): TransferError {
+  #unreachableError(error: ClientError): TransferError {
     const code = this.#side === 'source' ? 'MUSTER_TRANSFER_SOURCE_GONE' : 'MUSTER_TRANSFER_TARGET_GONE'
     const seconds = Math.round(this.#msMax / 1000)
     const mayBeRescued = this.#side === 'source' && error.code === 'MUSTER_CLIENT_NO_LEADER'

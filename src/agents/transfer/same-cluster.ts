@@ -1,24 +1,24 @@
 /**
- * Whether two addresses lead to one cluster.
+ * Uses a probe key to check whether two addresses lead to the same cluster.
  *
- * Owns: the probe. Equal ids are no proof: they follow from names, peer URLs and token, and a cluster that takes the place of
- * another is often started with the same ones.
+ * Equal cluster ids prove nothing. They are derived from names, peer URLs and the token, and a replacement cluster is often started with
+ * the same ones.
  */
 import { randomUUID } from 'node:crypto'
 import { ErrorCode } from '../../api.ts'
 import type { MusterClient } from '../../client/client.ts'
 import { ApiError, ClientError } from '../../client/errors.ts'
 
-/** The probe goes by itself, should it not be taken away. Seconds. */
+/** The probe key expires if deleting it fails. */
 const PROBE_TTL_S = 60
 
 /**
- * Whether what is written at the target shows at the source.
+ * Whether a key that is written at the target appears at the source.
  *
- * @param isLocal The source may have lost its majority. It then counts as another cluster, since the target has one.
+ * @param isLocal The source may have lost its majority. It then counts as another cluster, since the target has a majority.
  * @throws ClientError; the signal's reason.
  */
-export async function isOneCluster(
+export async function isSameCluster(
   source: MusterClient,
   target: MusterClient,
   isLocal: boolean,

@@ -1,80 +1,88 @@
 /**
- * The target's store index, taken to where the source's is.
+ * Raises the target's store index to the source's.
  *
- * Names that POST made are indexes: where the target's lies behind them, the next POST makes a name that sorts before those that
- * were copied. Queues would lose their order, a lock could be taken past its holder, and once the index reached a copied name
- * POST would find it taken. And clients that come along still wait for indexes of the source.
+ * In-order keys are named after indexes. If the target's index is lower, the next POST creates a name that sorts before the copied ones.
+ * Queues would lose their order, a lock could be taken from its holder, and POST would fail when the index reaches a copied name. Also,
+ * clients that move to the target still wait for indexes of the source.
  *
- * Owns: asking a muster to take its index further and to begin its history anew, which it does in one step; what is done where
- * that cannot be had: writes of a key of our own, as far as they go. Nothing is asked of a target that is there already, since each new
- * history sends all its clients through 401. Leaves to others: which names POST made (in-order).
+ * muster raises its index and clears its history in one request. Other targets get dummy writes, up to a limit. No request is sent if the
+ * target is already in that state, since clearing the history gives all its watchers error 401.
  */
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../../client/errors.ts'
-import type { Counts } from './progress.ts'
-import type { Target } from './target.ts'
+import type { TransferCounts } from './progress.ts'
+import type { TargetCluster } from './target.ts'
 import { WorkerPool } from './worker-pool.ts'
 
-/** Writes that lift the index; a gap that is wider stays, and is told. */
-const LIFT_WRITES_MAX = 100_000
-/** A write that is silently done again, or somebody else's, makes another look worth while. */
-const LIFT_ROUNDS_MAX = 3
-/** The key that is written goes by itself, should it not be taken away. Seconds. */
-const LIFT_TTL_S = 60
-const LIFT_KEY = '/_muster_lift'
-/** For an answer that the history is gone, which comes at once or not at all. Milliseconds. */
-const PAST_MS = 100
+/** The most dummy writes for raising the index. A wider gap remains, and is reported. */
+const DUMMY_WRITES_MAX = 100_000
+/** Retried writes and other clients' writes also move the index, so it is checked again after each round. */
+const DUMMY_ROUNDS_MAX = 3
+/** The dummy key expires if deleting it fails. */
+const DUMMY_TTL_S = 60
+const DUMMY_KEY = '/_muster_lift'
+/** How long to wait for the error that the history was cleared. It arrives immediately or not at all. */
+const HISTORY_POLL_MS = 100
 
-/** What became of the indexes. */
+/** The indexes after `moveIndex`. */
 export interface MovedIndex {
-  /** The largest name that POST made among what was copied, as the index it stands for; 0: there was none. */
+  /** The largest index in the name of a copied in-order key, or 0 if there was none. */
   readonly inOrder: number
-  /** Where the source's index stood. */
+  /** The source's index. */
   readonly source: number
-  /** Where the target's index stands. Less than `inOrder`: the next names of POST sort before those that were copied. */
+  /** The target's index. If it is less than `inOrder`, new in-order keys sort before the copied ones. */
   readonly target: number
-  /** Whether the target answers indexes of the source with 401. Otherwise they may lead to events of its own numbering. */
+  /**
+   * Whether the target's history was cleared, so that a watch from an index of the source gets error 401. Otherwise it may get unrelated
+   * events of the target.
+   */
   readonly isBegunAnew: boolean
 }
 
 export interface MoveIndexOptions {
-  readonly target: Target
+  readonly target: TargetCluster
   readonly inOrder: number
   readonly source: number
   readonly concurrency: number
-  readonly counts: Counts
+  readonly counts: TransferCounts
   readonly signal: AbortSignal
-  /** Writes that may be made; `LIFT_WRITES_MAX` by default. */
+  /** The most dummy writes. Default: `DUMMY_WRITES_MAX`. */
   readonly writesMax?: number
-  /** Only a part of a tree was copied, or the target's own keys: clients of its other keys need its history. Default false. */
+  /**
+   * Set this if only a part of the tree, or the target's own export, was copied. Clients of the target's other keys then need its history.
+   * Default: false.
+   */
   readonly keepsHistory?: boolean
 }
 
-/** Takes the target's index as far as it can be taken. @throws ClientError; TransferError; the signal's reason. */
+/** Raises the target's index as far as needed and possible. @throws ClientError; TransferError; the signal's reason. */
 export async function moveIndex(options: MoveIndexOptions): Promise<MovedIndex> {
   const { target, inOrder, source, counts, keepsHistory = false } = options
   const goal = Math.max(inOrder, source)
-  const { index: present } = await target.retry.ask((signal) => target.reader.position({ signal }))
+  const { index: present } = await target.retry.run((signal) => target.reader.position({ signal }))
   if (present >= goal) {
-    // An event right behind the goal would be of the copying, where an earlier run was cut off.
-    const isBegunAnew = await isForgotten(target, Math.min(goal + 1, present))
+    // If an earlier run was interrupted, the events just after the goal would be its own writes.
+    const isBegunAnew = await isHistoryCleared(target, Math.min(goal + 1, present))
     if (isBegunAnew || keepsHistory) return { inOrder, source, target: present, isBegunAnew }
   }
   const advanced = await advanceIndex(target, goal, counts, keepsHistory)
-  const index = advanced ?? (await lift(options))
+  const index = advanced ?? (await raiseByDummyWrites(options))
   return { inOrder, source, target: index, isBegunAnew: advanced !== undefined && !keepsHistory }
 }
 
-/** Takes the index of a muster to `to` at least; undefined: it is none, or we may not. @throws as `moveIndex`. */
+/**
+ * Raises the index of a muster to at least `to`. Returns undefined if the target is not muster, or denies the request. @throws as
+ * `moveIndex`.
+ */
 export async function advanceIndex(
-  target: Target,
+  target: TargetCluster,
   to: number,
-  counts: Counts,
+  counts: TransferCounts,
   keepsHistory: boolean,
 ): Promise<number | undefined> {
   counts.advanced += 1
   try {
-    return await target.retry.ask((signal) => target.client.advanceIndex(to, { signal, keepsHistory }))
+    return await target.retry.run((signal) => target.client.advanceIndex(to, { signal, keepsHistory }))
   } catch (error) {
     if (error instanceof ApiError && error.status < 500) {
       counts.advanced -= 1
@@ -84,11 +92,11 @@ export async function advanceIndex(
   }
 }
 
-/** Whether the target answers a wait for `index`, which it has reached, with 401. @throws as `moveIndex`. */
-async function isForgotten({ client, retry }: Target, index: number): Promise<boolean> {
+/** Whether a watch from `index`, which the target has reached, fails with error 401. @throws as `moveIndex`. */
+async function isHistoryCleared({ client, retry }: TargetCluster, index: number): Promise<boolean> {
   try {
-    // Of a key that nobody else writes: what happened since is not wanted.
-    await retry.ask((signal) => client.poll(LIFT_KEY, { waitIndex: index, pollMs: PAST_MS, signal }))
+    // Watch a key that no other client writes, since the events themselves are not needed.
+    await retry.run((signal) => client.poll(DUMMY_KEY, { waitIndex: index, pollMs: HISTORY_POLL_MS, signal }))
     return false
   } catch (error) {
     if (error instanceof ApiError && error.status < 500) return error.code === ErrorCode.eventIndexCleared
@@ -96,14 +104,15 @@ async function isForgotten({ client, retry }: Target, index: number): Promise<bo
   }
 }
 
-/** With writes of a hidden key of our own; where the index stands then. */
-async function lift(options: MoveIndexOptions): Promise<number> {
-  const { target, inOrder, concurrency, counts, signal, writesMax = LIFT_WRITES_MAX } = options
+/** Raises the index by writing a hidden dummy key. Returns the resulting index. */
+async function raiseByDummyWrites(options: MoveIndexOptions): Promise<number> {
+  const { target, inOrder, concurrency, counts, signal, writesMax = DUMMY_WRITES_MAX } = options
   const { client, retry } = target
-  const position = async (): Promise<number> => (await retry.ask((asked) => client.position({ signal: asked }))).index
+  const position = async (): Promise<number> =>
+    (await retry.run((retrySignal) => client.position({ signal: retrySignal }))).index
   let index = await position()
   try {
-    for (let rounds = 0; rounds < LIFT_ROUNDS_MAX && index < inOrder; rounds += 1) {
+    for (let rounds = 0; rounds < DUMMY_ROUNDS_MAX && index < inOrder; rounds += 1) {
       if (inOrder - index > writesMax) break
       counts.advanced += 1
       const workers = new WorkerPool(concurrency)
@@ -111,20 +120,20 @@ async function lift(options: MoveIndexOptions): Promise<number> {
         for (let left = inOrder - index; left > 0; left -= 1) {
           signal.throwIfAborted()
           await workers.add(async () => {
-            const options = { ttl: LIFT_TTL_S, brief: true }
-            const written = await retry.ask(() => client.set(LIFT_KEY, '', options))
+            const options = { ttl: DUMMY_TTL_S, brief: true }
+            const written = await retry.run(() => client.set(DUMMY_KEY, '', options))
             index = Math.max(index, written.index)
           })
         }
         await workers.drain()
       } finally {
-        await workers.settle()
+        await workers.waitUntilIdle()
       }
-      await target.remove(LIFT_KEY, { dir: false })
+      await target.remove(DUMMY_KEY, { dir: false })
       index = Math.max(index, await position())
     }
   } catch (error) {
-    // It lets us write elsewhere only.
+    // The user may lack permission to write the dummy key.
     if (!(error instanceof ApiError)) throw error
   }
   return index

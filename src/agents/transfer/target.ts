@@ -1,80 +1,79 @@
 /**
- * Writing nodes to the cluster that receives them.
+ * Writes nodes to the target cluster.
  *
- * Owns: one write each, repeated until it is known to be done; what the cluster refuses, by name. Leaves to others: what is
- * written and in which order (copy, apply).
+ * Each write is retried until its outcome is known. Writes that the cluster refuses are recorded by path.
  */
 import { ErrorCode } from '../../api.ts'
 import type { MusterClient } from '../../client/client.ts'
 import { ApiError } from '../../client/errors.ts'
 import { QuorumReader } from './quorum-reader.ts'
-import type { Retry } from './retry.ts'
+import type { Retrier } from './retry.ts'
 import type { TreeNode } from './tree.ts'
 
-/** Refusals that are kept by name; of more, only the number is known. */
-const NAMES_MAX = 1_000
+/** The most refused writes that are recorded by path. Further ones are only counted. */
+const REFUSED_PATHS_MAX = 1_000
 
-export interface Refusal {
+export interface RefusedWrite {
   readonly path: string
   readonly reason: string
 }
 
-/** The receiving side. */
-export class Target {
+/** The cluster that receives an import. */
+export class TargetCluster {
   readonly client: MusterClient
   readonly reader: QuorumReader
-  readonly retry: Retry
-  readonly #refused = new Map<string, Refusal>()
-  #refusedMore = 0
-  /** Writes that changed something. */
+  readonly retry: Retrier
+  readonly #refused = new Map<string, RefusedWrite>()
+  #refusedOverflow = 0
+  /** The number of writes that changed something. */
   writes = 0
 
-  constructor(client: MusterClient, retry: Retry) {
+  constructor(client: MusterClient, retry: Retrier) {
     this.client = client
     this.reader = new QuorumReader(client)
     this.retry = retry
   }
 
-  /** What was refused and has not been accepted since. */
-  get refused(): readonly Refusal[] {
+  /** The writes that were refused, and have not succeeded since. */
+  get refused(): readonly RefusedWrite[] {
     return [...this.#refused.values()]
   }
 
-  /** Whether it is among `refused`. */
+  /** Whether the path is in `refused`. */
   isRefused(path: string): boolean {
     return this.#refused.has(path)
   }
 
-  /** Their number, also of those whose names are not kept. */
+  /** The number of refused writes, including those beyond `REFUSED_PATHS_MAX`. */
   get refusedCount(): number {
-    return this.#refused.size + this.#refusedMore
+    return this.#refused.size + this.#refusedOverflow
   }
 
   /**
-   * Writes a node, whatever its kind. False: the cluster does not take it, and `refused` says why.
-   * @throws TransferError when the cluster is gone; ApiError when it does not let us in.
+   * Writes a key or a directory. Returns false if the cluster refuses it, and `refused` has the reason.
+   * @throws TransferError if the cluster stays unreachable; ApiError if it denies access.
    */
   async put(node: TreeNode): Promise<boolean> {
     try {
       if (node.dir) await this.#putDirectory(node)
       else {
         const options = { ttl: node.ttlSeconds, brief: true }
-        // Without the signal: it would cost as much as the write, which ends by itself in a moment.
-        await this.retry.ask(() => this.client.set(node.path, node.value, options))
+        // No signal is passed: handling it would cost as much as the write, which soon ends anyway.
+        await this.retry.run(() => this.client.set(node.path, node.value, options))
       }
       this.writes += 1
       if (this.#refused.size > 0) this.#refused.delete(node.path)
       return true
     } catch (error) {
-      return this.#refuse(node.path, error)
+      return this.#recordRefusal(node.path, error)
     }
   }
 
-  /** Writes a node that was there and fell due, unless something is there by now. @throws as `put`. */
-  async putAgain(node: TreeNode): Promise<void> {
+  /** Recreates a node that has expired, unless its path exists again. @throws as `put`. */
+  async recreate(node: TreeNode): Promise<void> {
     try {
       const { path, value, ttlSeconds } = node
-      await this.retry.ask((signal) =>
+      await this.retry.run((signal) =>
         node.dir
           ? this.client.mkdir(path, { ttl: ttlSeconds, signal })
           : this.client.add(path, value, { ttl: ttlSeconds, brief: true, signal }),
@@ -82,38 +81,38 @@ export class Target {
       this.writes += 1
     } catch (error) {
       if (isCode(error, ErrorCode.keyExists) || isCode(error, ErrorCode.notFile)) return
-      this.#refuse(node.path, error)
+      this.#recordRefusal(node.path, error)
     }
   }
 
-  /** Changes what is left of a node's time. False: it is not there. @throws as `put`. */
+  /** Sets the remaining TTL of a node. Returns false if it does not exist. @throws as `put`. */
   async refresh(node: TreeNode, ttlSeconds: number): Promise<boolean> {
     try {
-      await this.retry.ask((signal) => this.client.refresh(node.path, { ttl: ttlSeconds, signal }))
+      await this.retry.run((signal) => this.client.refresh(node.path, { ttl: ttlSeconds, signal }))
       return true
     } catch (error) {
       if (isCode(error, ErrorCode.keyNotFound)) return false
-      return this.#refuse(node.path, error)
+      return this.#recordRefusal(node.path, error)
     }
   }
 
-  /** Removes a key, an empty directory, or with `recursive` anything. What is not there is fine. @throws as `put`. */
+  /** Removes a key, an empty directory, or with `recursive` any directory. A missing path is not an error. @throws as `put`. */
   async remove(path: string, options: { readonly dir: boolean; readonly recursive?: boolean }): Promise<void> {
     try {
-      await this.retry.ask((signal) => this.client.delete(path, { ...options, signal }))
+      await this.retry.run((signal) => this.client.delete(path, { ...options, signal }))
       this.writes += 1
     } catch (error) {
       if (isCode(error, ErrorCode.keyNotFound) || isCode(error, ErrorCode.notDirectory)) return
-      // Somebody else's keys are in it, and stay.
+      // The directory holds keys of other clients, which must stay.
       if (isCode(error, ErrorCode.directoryNotEmpty) || isCode(error, ErrorCode.notFile)) return
-      this.#refuse(path, error)
+      this.#recordRefusal(path, error)
     }
   }
 
-  /** One node; undefined when it is not there, or cannot be. @throws as `put`. */
+  /** Reads one node. Returns undefined if it does not exist, or its key exceeds the server's limits. @throws as `put`. */
   async peek(path: string): Promise<TreeNode | undefined> {
     try {
-      return await this.retry.ask((signal) => this.reader.peek(path, { signal }))
+      return await this.retry.run((signal) => this.reader.peek(path, { signal }))
     } catch (error) {
       if (error instanceof ApiError && error.keyLimit !== undefined) return undefined
       throw error
@@ -123,19 +122,19 @@ export class Target {
   async #putDirectory(node: TreeNode): Promise<void> {
     const { path, ttlSeconds } = node
     try {
-      await this.retry.ask((signal) => this.client.setDir(path, { ttl: ttlSeconds, signal }))
+      await this.retry.run((signal) => this.client.setDir(path, { ttl: ttlSeconds, signal }))
     } catch (error) {
       if (!isCode(error, ErrorCode.notFile)) throw error
-      await this.retry.ask((signal) => this.client.updateDir(path, { ttl: ttlSeconds, signal }))
+      await this.retry.run((signal) => this.client.updateDir(path, { ttl: ttlSeconds, signal }))
     }
   }
 
-  #refuse(path: string, error: unknown): false {
-    // Errors without a number come from something before the API, or from its guard: no other key would fare better.
+  #recordRefusal(path: string, error: unknown): false {
+    // An error without a code comes from a proxy in front of the API. Like an authorization error, it would affect every other key too.
     if (!(error instanceof ApiError) || error.code === 0 || error.code === ErrorCode.unauthorized) throw error
     const reason = error.message
-    if (this.#refused.size < NAMES_MAX || this.#refused.has(path)) this.#refused.set(path, { path, reason })
-    else this.#refusedMore += 1
+    if (this.#refused.size < REFUSED_PATHS_MAX || this.#refused.has(path)) this.#refused.set(path, { path, reason })
+    else this.#refusedOverflow += 1
     return false
   }
 }

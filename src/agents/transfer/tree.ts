@@ -1,29 +1,28 @@
 /**
- * A tree of keys that can be read as a whole, wherever it is: on a server or in a file.
+ * The interface for reading a whole tree of keys from a server or a file, and the mapping of source paths to target paths.
  *
- * Owns: the port that copying and comparing stand on, and the renaming of a subtree on its way. Leaves to others: reading one
- * (live-tree, file-tree).
+ * `live-tree.ts` and `file-tree.ts` implement the interface.
  */
 import type { ListedNode } from '../../client/keys/listing-parser.ts'
 
-/** A node on its way. Paths are those of the target; the root is never among them. */
+/** A node in a transfer. Its path is that of the target, and is never the root. */
 export type TreeNode = ListedNode
 
-/** A tree at about one moment. */
+/** The listing of a tree at approximately one moment. */
 export interface TreeListing {
-  /** Store index from which on changes must be followed to miss nothing. 0: not known. */
+  /** The store index from which changes must be followed to miss none. 0 if it is unknown. */
   readonly index: number
   readonly clusterId: string
-  /** A directory before what it holds. */
+  /** Each directory comes before its contents. */
   readonly nodes: AsyncIterable<readonly TreeNode[]>
 }
 
-export interface Tree {
-  /** @throws ClientError or TransferError when it cannot be read to its end, also while its nodes are being read. */
+export interface ReadableTree {
+  /** @throws ClientError or TransferError if the tree cannot be read completely. Iterating over the nodes may throw these too. */
   list(signal?: AbortSignal): Promise<TreeListing>
 }
 
-/** Takes the subtree at `from` to `to`. Both are clean paths; `/` is the whole tree. */
+/** Maps the subtree at `from` to `to`. Both are normalized paths, and `/` is the whole tree. */
 export class PathMap {
   readonly from: string
   readonly to: string
@@ -33,17 +32,17 @@ export class PathMap {
     this.to = to
   }
 
-  /** Whether it takes all keys to where they were. */
+  /** Whether the whole tree is copied with unchanged paths. */
   get isWhole(): boolean {
     return this.from === '/' && this.to === '/'
   }
 
-  /** Where a path of the source goes; undefined when it is not part of the subtree. */
+  /** Maps a source path to the target. Returns undefined if it is outside the subtree. */
   toTarget(path: string): string | undefined {
     return rebase(path, this.from, this.to)
   }
 
-  /** The other way. */
+  /** The inverse of `toTarget`. */
   toSource(path: string): string | undefined {
     return rebase(path, this.to, this.from)
   }

@@ -1,53 +1,55 @@
 /**
- * Keeps keys with a TTL alive at the target for as long as they are kept alive at the source.
+ * Keeps keys with a TTL alive at the target for as long as they are refreshed at the source.
  *
- * A refresh (`refresh=true`) is no event, so nobody who follows changes hears of it, and the copy would fall due while the
- * original lives on. So each key is looked up again when half of its time is over.
+ * A refresh (`refresh=true`) creates no event, so the copy would expire while the original lives on. So each key is read again when half of
+ * its TTL has passed.
  *
- * Owns: which keys, when they are looked up, and that a look which was overtaken by a change does no harm: whoever writes or
- * removes a key says so first (`track`, `forget`), and then waits for a refresh under way (`settled`). Leaves to others: keys
- * that are set anew or removed (apply, copy).
+ * A check must not undo a concurrent change. So code that writes or removes a key first calls `track` or `forget`, and then awaits
+ * `pendingRefresh`.
  */
 import { pause } from '../../platform/backoff.ts'
 import type { TreeNode } from './tree.ts'
 import { WorkerPool } from './worker-pool.ts'
 
-/** Keys kept. Each costs some 200 bytes, and two requests each half of its TTL. Further ones live until a pass sees them. */
+/**
+ * The most keys that are tracked. Each costs about 200 bytes, and two requests per half TTL. Further keys are refreshed only by a copy
+ * pass.
+ */
 const TTL_KEYS_MAX = 250_000
-const LOOK_MS = 200
-/** Looked up no more often than this. Milliseconds. */
-const PAUSE_MS_MIN = 400
-const AT_ONCE_MAX = 32
-/** A look that is later than this share of the TTL is told. */
-const LATE_SHARE = 0.25
+const SCAN_INTERVAL_MS = 200
+/** The minimum time between two checks of a key. */
+const CHECK_INTERVAL_MS_MIN = 400
+const CONCURRENCY_MAX = 32
+/** A check that is late by more than this fraction of the TTL is reported. */
+const LATE_FRACTION = 0.25
 
-/** What the keeper does when a key's time has come. */
-export interface TtlKeeperPort {
-  /** The node at the source now; undefined when it is gone. @throws what ends the transfer. */
+/** The operations that the keeper uses to check and refresh a key. */
+export interface TtlKeeperCallbacks {
+  /** Reads the node at the source. Returns undefined if it is gone. @throws an error that ends the transfer. */
   lookUp(path: string, signal: AbortSignal): Promise<TreeNode | undefined>
-  /** Gives the target's node the time that is left, or makes it if it fell due. @throws as `lookUp`. */
+  /** Sets the remaining TTL of the target's node, or recreates the node if it has expired. @throws as `lookUp`. */
   refresh(node: TreeNode, ttlSeconds: number): Promise<void>
-  /** So many looks came too late so far. */
-  late(count: number): void
+  /** Called with the number of late checks so far. */
+  onLate(count: number): void
 }
 
-/** A key as it was last heard of. Another object for each time, so that a look knows whether it was overtaken. */
-interface Kept {
+/** The last known state of a key. Each update creates a new object, so that a check can detect a concurrent change. */
+interface TrackedKey {
   readonly ttlMs: number
-  /** When it is looked up, `performance.now()`. */
-  readonly lookMs: number
+  /** The time of the next check, by `performance.now()`. */
+  readonly checkAtMs: number
 }
 
-/** A look under way. */
-interface Look {
-  /** Undefined until the source has answered. */
+/** A check in progress. */
+interface TtlCheck {
+  /** The refresh at the target. Undefined until the source has responded. */
   writing: Promise<void> | undefined
 }
 
-/** All keys with a TTL, by path of the target. */
+/** Tracks the keys with a TTL, by their path at the target. */
 export class TtlKeeper {
-  readonly #kept = new Map<string, Kept>()
-  readonly #looks = new Map<string, Look>()
+  readonly #tracked = new Map<string, TrackedKey>()
+  readonly #checks = new Map<string, TtlCheck>()
   readonly #keysMax: number
   #missed = 0
   #late = 0
@@ -57,39 +59,39 @@ export class TtlKeeper {
   }
 
   get size(): number {
-    return this.#kept.size
+    return this.#tracked.size
   }
 
-  /** Keys that were not taken because there are too many. */
+  /** The number of keys that were not tracked because of the limit. */
   get missed(): number {
     return this.#missed
   }
 
-  /** This key falls due in so many seconds, if nobody refreshes it. */
+  /** Tracks a key that expires in `ttlSeconds` unless it is refreshed. */
   track(path: string, ttlSeconds: number): void {
-    if (this.#kept.size >= this.#keysMax && !this.#kept.has(path)) {
+    if (this.#tracked.size >= this.#keysMax && !this.#tracked.has(path)) {
       this.#missed += 1
       return
     }
     const ttlMs = ttlSeconds * 1000
-    this.#kept.set(path, { ttlMs, lookMs: performance.now() + Math.max(PAUSE_MS_MIN, ttlMs / 2) })
+    this.#tracked.set(path, { ttlMs, checkAtMs: performance.now() + Math.max(CHECK_INTERVAL_MS_MIN, ttlMs / 2) })
   }
 
-  /** This key is gone, or permanent. */
+  /** Stops tracking a key that was removed or made permanent. */
   forget(path: string): void {
-    if (this.#kept.size > 0) this.#kept.delete(path)
+    if (this.#tracked.size > 0) this.#tracked.delete(path)
   }
 
-  /** What has to be waited for before the key is written or removed; undefined: nothing. After `track` or `forget` none follows. */
-  settled(path: string): Promise<void> | undefined {
-    return this.#looks.size === 0 ? undefined : this.#looks.get(path)?.writing
+  /** The refresh to await before the key is written or removed, if any. After `track` or `forget`, a running check starts no new refresh. */
+  pendingRefresh(path: string): Promise<void> | undefined {
+    return this.#checks.size === 0 ? undefined : this.#checks.get(path)?.writing
   }
 
-  /** The directory is about to go with what is in it: nothing below is refreshed any more by looks under way. */
+  /** Call this before a directory is removed. It stops running checks from refreshing keys below it. */
   async forgetBelow(directory: string): Promise<void> {
     const prefix = directory === '/' ? '/' : `${directory}/`
     const writings: (Promise<void> | undefined)[] = []
-    for (const [path, { writing }] of this.#looks) {
+    for (const [path, { writing }] of this.#checks) {
       if (!path.startsWith(prefix)) continue
       this.forget(path)
       writings.push(writing)
@@ -97,58 +99,63 @@ export class TtlKeeper {
     await Promise.all(writings)
   }
 
-  /** Looks after the keys until the signal aborts. @throws what the port throws. */
-  async run(port: TtlKeeperPort, signal: AbortSignal): Promise<void> {
-    const workers = new WorkerPool(AT_ONCE_MAX)
+  /** Checks and refreshes keys until the signal aborts. @throws the errors of the callbacks. */
+  async run(callbacks: TtlKeeperCallbacks, signal: AbortSignal): Promise<void> {
+    const workers = new WorkerPool(CONCURRENCY_MAX)
     try {
       while (!signal.aborted) {
-        workers.check()
-        for (const [path, kept] of this.#due()) {
+        workers.throwIfFailed()
+        for (const [path, tracked] of this.#due()) {
           if (signal.aborted) break
-          await workers.add(() => this.#look(path, kept, port, signal))
+          await workers.add(() => this.#checkKey(path, tracked, callbacks, signal))
         }
-        await pause(LOOK_MS, signal)
+        await pause(SCAN_INTERVAL_MS, signal)
       }
     } catch (error) {
       if (!signal.aborted) throw error
     } finally {
-      await workers.settle()
+      await workers.waitUntilIdle()
     }
   }
 
-  /** Keys whose time has come, the latest first. */
-  #due(): readonly (readonly [string, Kept])[] {
+  /** The keys that are due for a check, the most overdue first. */
+  #due(): readonly (readonly [string, TrackedKey])[] {
     const nowMs = performance.now()
-    const due: [string, Kept][] = []
-    for (const [path, kept] of this.#kept) {
-      if (kept.lookMs <= nowMs && !this.#looks.has(path)) due.push([path, kept])
+    const due: [string, TrackedKey][] = []
+    for (const [path, tracked] of this.#tracked) {
+      if (tracked.checkAtMs <= nowMs && !this.#checks.has(path)) due.push([path, tracked])
     }
-    return due.sort(([, a], [, b]) => a.lookMs - b.lookMs)
+    return due.sort(([, a], [, b]) => a.checkAtMs - b.checkAtMs)
   }
 
-  async #look(path: string, kept: Kept, port: TtlKeeperPort, signal: AbortSignal): Promise<void> {
-    // It waited for a worker.
-    if (signal.aborted || this.#kept.get(path) !== kept) return
-    if (performance.now() - kept.lookMs > kept.ttlMs * LATE_SHARE) {
+  async #checkKey(
+    path: string,
+    tracked: TrackedKey,
+    callbacks: TtlKeeperCallbacks,
+    signal: AbortSignal,
+  ): Promise<void> {
+    // The key may have changed while this task waited for a worker.
+    if (signal.aborted || this.#tracked.get(path) !== tracked) return
+    if (performance.now() - tracked.checkAtMs > tracked.ttlMs * LATE_FRACTION) {
       this.#late += 1
-      port.late(this.#late)
+      callbacks.onLate(this.#late)
     }
-    const look: Look = { writing: undefined }
-    this.#looks.set(path, look)
+    const check: TtlCheck = { writing: undefined }
+    this.#checks.set(path, check)
     try {
-      const node = await port.lookUp(path, signal)
-      if (signal.aborted || this.#kept.get(path) !== kept) return
+      const node = await callbacks.lookUp(path, signal)
+      if (signal.aborted || this.#tracked.get(path) !== tracked) return
       if (node?.ttlSeconds === undefined || node.ttlSeconds <= 0) {
         this.forget(path)
         return
       }
-      // Whoever waits for it is not the one who hears how it ended.
-      const refreshing = port.refresh(node, node.ttlSeconds)
-      look.writing = refreshing.catch(() => undefined)
+      // Callers of `pendingRefresh` only wait for the refresh. Its error is thrown here instead.
+      const refreshing = callbacks.refresh(node, node.ttlSeconds)
+      check.writing = refreshing.catch(() => undefined)
       await refreshing
-      if (this.#kept.get(path) === kept) this.track(path, node.ttlSeconds)
+      if (this.#tracked.get(path) === tracked) this.track(path, node.ttlSeconds)
     } finally {
-      this.#looks.delete(path)
+      this.#checks.delete(path)
     }
   }
 }

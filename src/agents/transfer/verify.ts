@@ -1,103 +1,100 @@
 /**
- * Whether the target holds what the source holds.
+ * Verifies that the target has the same keys as the source. It counts and digests both trees, and lists the differences. It writes nothing.
  *
- * Owns: counting and digesting both trees, naming what differs, looking again at what may only have been on its way. Changes
- * nothing.
- *
- * Both trees are read once, one after the other, and once more for the names of what is missing. In between the source may
- * change. A path of which an event came meanwhile is compared with what that said, and each path that differs is then compared
- * by itself, a few times, while changes go on being carried over. The digests are of the moments when the trees were read, so
- * that after changes they may differ where the trees do not.
+ * The trees are read one after the other, and the source once more to name missing paths. The source may change in between. So a path that
+ * had an event meanwhile is compared with that event. Each path that differs is then rechecked a few times, while events are still being
+ * applied. The digests reflect the moments of reading, so after changes they may differ although the trees are equal.
  */
 import { setTimeout as wait } from 'node:timers/promises'
-import { isSamePrint, printOfNode, printOfPath, TreeDigest } from './fingerprint.ts'
+import { hashNode, hashPath, isSameHash, NodeSetDigest } from './fingerprint.ts'
 import { inOrderIndex } from './in-order.ts'
-import { Mark, type NodeTable } from './node-table.ts'
-import type { Counts } from './progress.ts'
-import type { Tree, TreeNode } from './tree.ts'
+import { NodeFlag, type NodeTable } from './node-table.ts'
+import type { TransferCounts } from './progress.ts'
+import type { ReadableTree, TreeNode } from './tree.ts'
 import { WorkerPool } from './worker-pool.ts'
 
-/** Paths that are named and looked at again; of more, only the number is known. */
+/** The most differences that are listed and rechecked. Further ones are only counted. */
 const DIFFERING_MAX = 1_000
-/** Looks at a path that differs, and the pause between them. */
-const LOOKS_MAX = 20
-const LOOK_PAUSE_MS = 250
-/** Paths that are looked at side by side. */
-const LOOKS_AT_ONCE = 16
-/** A node that falls due so soon may be gone on one side already. Seconds. */
-const NEARLY_DUE_S = 2
+/** The most rechecks of a path that differs. */
+const RECHECKS_MAX = 20
+const RECHECK_PAUSE_MS = 250
+const RECHECK_CONCURRENCY = 16
+/** A node that expires this soon may already be gone on one side. */
+const NEARLY_EXPIRED_S = 2
 
-export interface Difference {
+export interface TreeDifference {
   readonly path: string
-  /** `twice at the source`: keys whose bytes differ and which the API shows as one; no more than one of them can arrive. */
+  /** `twice at the source`: keys with different bytes that the API shows under the same name. At most one of them can be copied. */
   readonly kind: 'missing' | 'differs' | 'only at the target' | 'twice at the source'
 }
 
-export interface Verdict {
+export interface VerifyResult {
   readonly equal: boolean
-  /** Nodes of the source, and the digest over them and over the target's nodes of the same paths. */
+  /** The node counts and digests cover the source's nodes, and the target's nodes with the same paths. */
   readonly sourceNodes: number
   readonly targetNodes: number
   readonly sourceDigest: string
   readonly targetDigest: string
-  /** The first of what differs. */
-  readonly differences: readonly Difference[]
+  /** The first `DIFFERING_MAX` differences. */
+  readonly differences: readonly TreeDifference[]
   readonly differenceCount: number
-  /** Paths that were changing, and were equal when compared by themselves. */
+  /** The number of paths that were changing, and were equal when compared individually. */
   readonly settled: number
   /** Nodes that only the target has, and that this transfer did not write. */
   readonly extras: number
-  /** Some of them. */
+  /** A sample of the paths that `extras` counts. */
   readonly extraPaths: readonly string[]
-  /** The largest name of the source that POST made, as the index it stands for; 0: there is none. */
+  /** The largest index in the name of an in-order key at the source, or 0 if there is none. */
   readonly inOrderIndex: number
 }
 
 export interface VerifyOptions {
-  readonly source: Tree
-  readonly targetTree: Tree
+  readonly source: ReadableTree
+  readonly targetTree: ReadableTree
   readonly table: NodeTable
-  /** Nothing may be at the target that the source does not have. */
+  /** If true, a node that only the target has counts as a difference. */
   readonly mirror: boolean
-  /** One node on either side, by path of the target. Undefined: the source cannot be asked for one. */
+  /** Reads one node from either side, by its path at the target. Undefined if the source cannot read single nodes. */
   readonly peek:
     | undefined
     | {
         source(path: string): Promise<TreeNode | undefined>
         target(path: string): Promise<TreeNode | undefined>
       }
-  /** Known to differ, and named elsewhere: it is not looked at again. */
+  /** Whether the target refused to write the path. Such a path is known to differ and is reported elsewhere, so it is not rechecked. */
   readonly isRefused?: (path: string) => boolean
-  readonly counts: Counts
+  readonly counts: TransferCounts
   readonly signal: AbortSignal
 }
 
 const EXTRAS_NAMED_MAX = 5
 
 /** Compares both trees. @throws ClientError; TransferError; the signal's reason. */
-export async function verifyTrees(options: VerifyOptions): Promise<Verdict> {
+export async function verifyTrees(options: VerifyOptions): Promise<VerifyResult> {
   const { table, peek } = options
-  table.unmarkAll(Mark.source | Mark.target | Mark.changed)
-  const differences: Difference[] = []
+  table.unmarkAll(NodeFlag.source | NodeFlag.target | NodeFlag.changed)
+  const differences: TreeDifference[] = []
   const extraPaths: string[] = []
   let differenceCount = 0
-  const differ = (path: string, kind: Difference['kind']): void => {
+  const addDifference = (path: string, kind: TreeDifference['kind']): void => {
     differenceCount += 1
     if (differences.length < DIFFERING_MAX) differences.push({ path, kind })
   }
-  const { digest: sourceDigest, inOrderIndex: largestName } = await readSource(options, differ)
-  const { digest: targetDigest, extras, changed } = await readTarget(options, differ, extraPaths)
-  const missing = table.count(Mark.source, Mark.target)
-  if (missing > 0) await nameMissing(options, differ)
+  const { digest: sourceDigest, inOrderIndex: largestName } = await readSource(options, addDifference)
+  const { digest: targetDigest, extras, changed } = await readTarget(options, addDifference, extraPaths)
+  const missing = table.count(NodeFlag.source, NodeFlag.target)
+  if (missing > 0) await findMissingPaths(options, addDifference)
   const left =
-    peek === undefined || differenceCount > differences.length ? differences : await settle(options, peek, differences)
+    peek === undefined || differenceCount > differences.length
+      ? differences
+      : await recheckDifferences(options, peek, differences)
   const cleared = differences.length - left.length
   const settled = changed + cleared
-  // Where no difference is known, and none was excused, counts and digests have the last word.
-  const isExcused = missing > 0 || settled > 0
+  // If no path differs and none was changing, the counts and digests must match too.
+  const mayDigestsDiffer = missing > 0 || settled > 0
   const hasSameDigest = sourceDigest.nodes === targetDigest.nodes && sourceDigest.toString() === targetDigest.toString()
   return {
-    equal: left.length === 0 && (hasSameDigest || isExcused),
+    equal: left.length === 0 && (hasSameDigest || mayDigestsDiffer),
     sourceNodes: sourceDigest.nodes,
     targetNodes: targetDigest.nodes,
     sourceDigest: sourceDigest.toString(),
@@ -113,23 +110,23 @@ export async function verifyTrees(options: VerifyOptions): Promise<Verdict> {
 
 async function readSource(
   { source, table, counts, signal }: VerifyOptions,
-  differ: (path: string, kind: Difference['kind']) => void,
-): Promise<{ readonly digest: TreeDigest; readonly inOrderIndex: number }> {
-  const digest = new TreeDigest()
+  addDifference: (path: string, kind: TreeDifference['kind']) => void,
+): Promise<{ readonly digest: NodeSetDigest; readonly inOrderIndex: number }> {
+  const digest = new NodeSetDigest()
   let largest = 0
   const { index, nodes } = await source.list(signal)
   for await (const batch of nodes) {
     signal.throwIfAborted()
     for (const node of batch) {
-      if (isDue(node)) continue
-      const print = printOfNode(node)
-      digest.add(print)
-      const path = printOfPath(node.path)
+      if (isExpired(node)) continue
+      const fingerprint = hashNode(node)
+      digest.add(fingerprint)
+      const path = hashPath(node.path)
       const slot = table.find(path)
-      if (slot >= 0 && table.has(slot, Mark.source)) differ(node.path, 'twice at the source')
-      // What an event said is as new as this or newer, or another one is on its way.
-      const isNewer = slot >= 0 && table.has(slot, Mark.changed)
-      table.mark(isNewer ? slot : table.put(path, print), Mark.source)
+      if (slot >= 0 && table.has(slot, NodeFlag.source)) addDifference(node.path, 'twice at the source')
+      // The content from an event is at least as new as this listing, or else another event will follow.
+      const isNewer = slot >= 0 && table.has(slot, NodeFlag.changed)
+      table.mark(isNewer ? slot : table.put(path, fingerprint), NodeFlag.source)
       largest = Math.max(largest, inOrderIndex(node.path, index))
       counts.compared += 1
     }
@@ -139,35 +136,35 @@ async function readSource(
 
 async function readTarget(
   { targetTree, table, mirror, counts, signal }: VerifyOptions,
-  differ: (path: string, kind: Difference['kind']) => void,
+  addDifference: (path: string, kind: TreeDifference['kind']) => void,
   extraPaths: string[],
-): Promise<{ readonly digest: TreeDigest; readonly extras: number; readonly changed: number }> {
-  const digest = new TreeDigest()
+): Promise<{ readonly digest: NodeSetDigest; readonly extras: number; readonly changed: number }> {
+  const digest = new NodeSetDigest()
   let extras = 0
   let changed = 0
   const { nodes } = await targetTree.list(signal)
   for await (const batch of nodes) {
     signal.throwIfAborted()
     for (const node of batch) {
-      const slot = table.find(printOfPath(node.path))
-      const print = printOfNode(node)
+      const slot = table.find(hashPath(node.path))
+      const fingerprint = hashNode(node)
       counts.compared += 1
-      if (slot >= 0 && table.has(slot, Mark.source)) {
-        table.mark(slot, Mark.target)
-        digest.add(print)
-        if (!table.hasContent(slot, print)) differ(node.path, 'differs')
-        else if (table.has(slot, Mark.changed)) changed += 1
+      if (slot >= 0 && table.has(slot, NodeFlag.source)) {
+        table.mark(slot, NodeFlag.target)
+        digest.add(fingerprint)
+        if (!table.hasContent(slot, fingerprint)) addDifference(node.path, 'differs')
+        else if (table.has(slot, NodeFlag.changed)) changed += 1
         continue
       }
-      if (slot >= 0 && table.has(slot, Mark.changed) && table.hasContent(slot, print)) {
-        digest.add(print)
+      if (slot >= 0 && table.has(slot, NodeFlag.changed) && table.hasContent(slot, fingerprint)) {
+        digest.add(fingerprint)
         changed += 1
         continue
       }
-      if (node.ttlSeconds !== undefined && node.ttlSeconds <= NEARLY_DUE_S) continue
-      if (mirror || (slot >= 0 && table.has(slot, Mark.imported))) {
-        digest.add(print)
-        differ(node.path, 'only at the target')
+      if (node.ttlSeconds !== undefined && node.ttlSeconds <= NEARLY_EXPIRED_S) continue
+      if (mirror || (slot >= 0 && table.has(slot, NodeFlag.imported))) {
+        digest.add(fingerprint)
+        addDifference(node.path, 'only at the target')
         continue
       }
       extras += 1
@@ -177,37 +174,37 @@ async function readTarget(
   return { digest, extras, changed }
 }
 
-async function nameMissing(
+async function findMissingPaths(
   { source, table, signal }: VerifyOptions,
-  differ: (path: string, kind: Difference['kind']) => void,
+  addDifference: (path: string, kind: TreeDifference['kind']) => void,
 ): Promise<void> {
   const { nodes } = await source.list(signal)
   for await (const batch of nodes) {
     signal.throwIfAborted()
     for (const node of batch) {
-      const slot = table.find(printOfPath(node.path))
-      const isMissing = slot >= 0 && table.has(slot, Mark.source) && !table.has(slot, Mark.target)
-      if (isMissing && !isNearlyDue(node)) differ(node.path, 'missing')
+      const slot = table.find(hashPath(node.path))
+      const isMissing = slot >= 0 && table.has(slot, NodeFlag.source) && !table.has(slot, NodeFlag.target)
+      if (isMissing && !isNearlyExpired(node)) addDifference(node.path, 'missing')
     }
   }
 }
 
-/** Looks at each path again until both sides agree on it, or the timeout has passed. Returns those that still differ. */
-async function settle(
+/** Rechecks each path until both sides agree, at most `RECHECKS_MAX` times. Returns the paths that still differ. */
+async function recheckDifferences(
   { signal, isRefused, counts }: VerifyOptions,
   peek: NonNullable<VerifyOptions['peek']>,
-  differences: readonly Difference[],
-): Promise<readonly Difference[]> {
-  const lasting: Difference[] = []
-  let left: Difference[] = []
+  differences: readonly TreeDifference[],
+): Promise<readonly TreeDifference[]> {
+  const lasting: TreeDifference[] = []
+  let left: TreeDifference[] = []
   for (const difference of differences) {
     const lasts = difference.kind === 'twice at the source' || isRefused?.(difference.path) === true
     ;(lasts ? lasting : left).push(difference)
   }
-  for (let looks = 0; left.length > 0 && looks < LOOKS_MAX; looks += 1) {
-    if (looks > 0) await wait(LOOK_PAUSE_MS, undefined, { signal })
-    const still: Difference[] = []
-    const workers = new WorkerPool(LOOKS_AT_ONCE)
+  for (let rechecks = 0; left.length > 0 && rechecks < RECHECKS_MAX; rechecks += 1) {
+    if (rechecks > 0) await wait(RECHECK_PAUSE_MS, undefined, { signal })
+    const still: TreeDifference[] = []
+    const workers = new WorkerPool(RECHECK_CONCURRENCY)
     counts.left = left.length
     try {
       for (const difference of left) {
@@ -220,7 +217,7 @@ async function settle(
       }
       await workers.drain()
     } finally {
-      await workers.settle()
+      await workers.waitUntilIdle()
     }
     left = still
   }
@@ -231,15 +228,15 @@ async function settle(
 function isSame(source: TreeNode | undefined, target: TreeNode | undefined): boolean {
   if (source === undefined || target === undefined) {
     const one = source ?? target
-    return one === undefined || isNearlyDue(one)
+    return one === undefined || isNearlyExpired(one)
   }
-  return isSamePrint(printOfNode(source), printOfNode(target))
+  return isSameHash(hashNode(source), hashNode(target))
 }
 
-function isDue({ ttlSeconds }: TreeNode): boolean {
+function isExpired({ ttlSeconds }: TreeNode): boolean {
   return ttlSeconds !== undefined && ttlSeconds <= 0
 }
 
-function isNearlyDue({ ttlSeconds }: TreeNode): boolean {
-  return ttlSeconds !== undefined && ttlSeconds <= NEARLY_DUE_S
+function isNearlyExpired({ ttlSeconds }: TreeNode): boolean {
+  return ttlSeconds !== undefined && ttlSeconds <= NEARLY_EXPIRED_S
 }

@@ -1,4 +1,4 @@
-/** A queue of tasks that holds back its producer, and stops at the first failure. */
+/** A task queue with limited concurrency. It applies backpressure to its producer, and stops at the first failure. */
 import PQueue from 'p-queue'
 
 export class WorkerPool {
@@ -9,27 +9,27 @@ export class WorkerPool {
     this.#queue = new PQueue({ concurrency })
   }
 
-  /** Resolves when the task has started. @throws what an earlier task threw. */
+  /** Resolves when the task has started. @throws the error of an earlier task. */
   async add(task: () => Promise<void>): Promise<void> {
     const failure = this.#failure
     void this.#queue.add(() => failure.signal.aborted || task().catch((error: unknown) => failure.abort(error)))
     if (this.#queue.size > 0) await this.#queue.onEmpty()
-    this.check()
+    this.throwIfFailed()
   }
 
-  /** Waits until nothing runs. @throws what a task threw. */
+  /** Waits until all tasks have finished. @throws the error of a failed task. */
   async drain(): Promise<void> {
-    await this.settle()
-    this.check()
+    await this.waitUntilIdle()
+    this.throwIfFailed()
   }
 
-  /** Waits until nothing runs, whatever came of it. */
-  settle(): Promise<void> {
+  /** Waits until all tasks have finished, ignoring failures. */
+  waitUntilIdle(): Promise<void> {
     return this.#queue.onIdle()
   }
 
-  /** @throws what a task threw. */
-  check(): void {
+  /** @throws the error of a failed task. */
+  throwIfFailed(): void {
     this.#failure.signal.throwIfAborted()
   }
 }

@@ -1,64 +1,62 @@
 /**
- * What this run wrote at the target, or found equal there: the only thing that it removes unless it mirrors.
- *
- * Owns: noting it, and removing some of it. Leaves to others: which of it goes (copy, apply), the marks themselves
- * (node-table).
+ * Tracks the nodes that this run wrote at the target, or found equal there, and removes them on request. Without `mirror`, an import
+ * removes no other nodes.
  */
-import { printOfNode, printOfPath } from './fingerprint.ts'
-import { Mark, type NodeTable } from './node-table.ts'
-import type { Counts } from './progress.ts'
-import type { Target } from './target.ts'
+import { hashNode, hashPath } from './fingerprint.ts'
+import { NodeFlag, type NodeTable } from './node-table.ts'
+import type { TransferCounts } from './progress.ts'
+import type { TargetCluster } from './target.ts'
 import type { TreeNode } from './tree.ts'
 import type { TtlKeeper } from './ttl-keeper.ts'
 import { WorkerPool } from './worker-pool.ts'
 
-/** A node is, or is about to be, at the target by our doing. */
-export function noteWritten(node: TreeNode, table: NodeTable): void {
-  table.mark(table.put(printOfPath(node.path), printOfNode(node)), Mark.imported | Mark.changed)
-  // Directories on the way to it come to be without an event of their own.
+/** Records that this run has written a node, or is about to. */
+export function markWritten(node: TreeNode, table: NodeTable): void {
+  table.mark(table.put(hashPath(node.path), hashNode(node)), NodeFlag.imported | NodeFlag.changed)
+  // Parent directories are created implicitly, without an event of their own.
   for (let at = node.path.lastIndexOf('/'); at > 0; at = node.path.lastIndexOf('/', at - 1)) {
     const path = node.path.slice(0, at)
-    const print = printOfPath(path)
-    const slot = table.find(print)
-    if (slot >= 0 && (table.has(slot, Mark.imported) || table.has(slot, Mark.target))) break
-    const directory = printOfNode({ path, dir: true, value: '', ttlSeconds: undefined })
-    table.mark(table.put(print, directory), Mark.imported | Mark.changed)
+    const pathHash = hashPath(path)
+    const slot = table.find(pathHash)
+    if (slot >= 0 && (table.has(slot, NodeFlag.imported) || table.has(slot, NodeFlag.target))) break
+    const directory = hashNode({ path, dir: true, value: '', ttlSeconds: undefined })
+    table.mark(table.put(pathHash, directory), NodeFlag.imported | NodeFlag.changed)
   }
 }
 
-/** It is gone, or about to go. */
-export function forgetWritten(path: string, table: NodeTable): void {
-  const slot = table.find(printOfPath(path))
-  if (slot >= 0) table.unmark(slot, Mark.imported | Mark.target)
+/** Records that a node was removed, or is about to be. */
+export function unmarkWritten(path: string, table: NodeTable): void {
+  const slot = table.find(hashPath(path))
+  if (slot >= 0) table.unmark(slot, NodeFlag.imported | NodeFlag.target)
 }
 
 export interface RemoveOptions {
-  readonly target: Target
+  readonly target: TargetCluster
   readonly table: NodeTable
   readonly ttls: TtlKeeper | undefined
-  readonly counts: Counts
-  /** Removals at once. */
+  readonly counts: TransferCounts
+  /** The number of concurrent removals. */
   readonly concurrency: number
-  /** Whether the node with this slot of the table is one that goes. */
-  readonly mayGo: (slot: number) => boolean
+  /** Whether to remove the node in this slot of the table. */
+  readonly shouldRemove: (slot: number) => boolean
 }
 
 /**
- * Removes some of what is listed, keys first, then each directory that is empty by then: one that holds somebody else's keys
- * stays. A directory is listed before what it holds. @throws as `Target.remove`.
+ * Removes the selected nodes: first the keys, and then each directory that is empty by then. A directory that holds keys of other clients
+ * stays. `nodes` must list each directory before its contents. @throws as `TargetCluster.remove`.
  */
 export async function removeWritten(
   nodes: AsyncIterable<readonly TreeNode[]>,
-  { target, table, ttls, counts, concurrency, mayGo }: RemoveOptions,
+  { target, table, ttls, counts, concurrency, shouldRemove }: RemoveOptions,
 ): Promise<void> {
   const workers = new WorkerPool(concurrency)
   const directories: string[] = []
   try {
     for await (const batch of nodes) {
       for (const { path, dir } of batch) {
-        const slot = table.find(printOfPath(path))
-        if (slot < 0 || !mayGo(slot)) continue
-        table.unmark(slot, Mark.imported | Mark.target)
+        const slot = table.find(hashPath(path))
+        if (slot < 0 || !shouldRemove(slot)) continue
+        table.unmark(slot, NodeFlag.imported | NodeFlag.target)
         ttls?.forget(path)
         counts.removed += 1
         if (dir) directories.push(path)
@@ -67,15 +65,15 @@ export async function removeWritten(
     }
     await workers.drain()
   } finally {
-    await workers.settle()
+    await workers.waitUntilIdle()
   }
   for (const path of directories.reverse()) {
-    await ttls?.settled(path)
+    await ttls?.pendingRefresh(path)
     await target.remove(path, { dir: true })
   }
 }
 
-async function removeKey(path: string, target: Target, ttls: TtlKeeper | undefined): Promise<void> {
-  await ttls?.settled(path)
+async function removeKey(path: string, target: TargetCluster, ttls: TtlKeeper | undefined): Promise<void> {
+  await ttls?.pendingRefresh(path)
   await target.remove(path, { dir: false })
 }

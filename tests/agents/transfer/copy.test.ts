@@ -1,10 +1,10 @@
 /** A pass makes the target's tree like the source's, whatever was there, and touches nothing that is not its own. */
 import { expect, test } from 'vitest'
-import { applyEvents } from '../../../src/agents/transfer/apply.ts'
+import { applyEvents } from '../../../src/agents/transfer/apply-events.ts'
 import { copyTree } from '../../../src/agents/transfer/copy.ts'
 import { NodeTable } from '../../../src/agents/transfer/node-table.ts'
 import { newCounts } from '../../../src/agents/transfer/progress.ts'
-import { PathMap, type Tree, type TreeNode } from '../../../src/agents/transfer/tree.ts'
+import { PathMap, type ReadableTree, type TreeNode } from '../../../src/agents/transfer/tree.ts'
 import { TtlKeeper } from '../../../src/agents/transfer/ttl-keeper.ts'
 import { verifyTrees } from '../../../src/agents/transfer/verify.ts'
 import type { EventJson } from '../../../src/client/keys/node.ts'
@@ -13,9 +13,9 @@ import { startTransferRig, type TransferRig, treeOf } from '../../support/transf
 interface Run {
   readonly rig: TransferRig
   readonly table: NodeTable
-  pass(source: Tree, mirror?: boolean): Promise<{ readonly writes: number }>
+  pass(source: ReadableTree, mirror?: boolean): Promise<{ readonly writes: number }>
   apply(events: readonly EventJson[], mirror?: boolean): Promise<void>
-  verify(source: Tree, mirror?: boolean): ReturnType<typeof verifyTrees>
+  verify(source: ReadableTree, mirror?: boolean): ReturnType<typeof verifyTrees>
 }
 
 async function start(...before: readonly string[]): Promise<Run> {

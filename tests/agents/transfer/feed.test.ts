@@ -2,9 +2,9 @@
 
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
+import { EventFeed, type EventPoller } from '../../../src/agents/transfer/event-feed.ts'
 import { EventQueue } from '../../../src/agents/transfer/event-queue.ts'
-import { Feed, type FeedSource } from '../../../src/agents/transfer/feed.ts'
-import { Retry } from '../../../src/agents/transfer/retry.ts'
+import { Retrier } from '../../../src/agents/transfer/retry.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { EventJson } from '../../../src/client/keys/node.ts'
 import type { PollOptions, PollResult } from '../../../src/client/watch/poll.ts'
@@ -12,7 +12,7 @@ import { eventually } from '../../support/eventually.ts'
 import { cases } from '../../support/search.ts'
 
 /** The history and the watches of an etcd: a window of events, hidden keys only for those who look back. */
-class FakeEtcd implements FeedSource {
+class FakeEtcd implements EventPoller {
   readonly #events: { readonly index: number; readonly key: string }[] = []
   readonly #waiting = new Set<(event: { readonly index: number; readonly key: string }) => void>()
   readonly #window: number
@@ -84,10 +84,10 @@ function follow(source: FakeEtcd, fromIndex = source.index + 1, patienceMs = 1_0
   const over = new AbortController()
   const queue = new EventQueue()
   const waits: ClientError[] = []
-  const retry = new Retry('source', patienceMs, over.signal, (error) => waits.push(error))
+  const retry = new Retrier('source', patienceMs, over.signal, (error) => waits.push(error))
   const heard: string[] = []
   const onEvent = ({ node }: EventJson): number => heard.push(node.key ?? '')
-  const feed = new Feed({ source, path: '/', fromIndex, queue, retry, onEvent, pollMs: 20 })
+  const feed = new EventFeed({ source, path: '/', fromIndex, queue, retry, onEvent, pollMs: 20 })
   const running = feed.run(over.signal)
   const settled = running.catch(() => undefined)
   onTestFinished(async () => {

@@ -4,17 +4,17 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { exportTree, whyKeep } from '../../../src/agents/transfer/export.ts'
+import { exportTree, reasonNotToOverwrite } from '../../../src/agents/transfer/export.ts'
 import { checkExport, FileTree } from '../../../src/agents/transfer/file-tree.ts'
 import { type FileImportOptions, importFile } from '../../../src/agents/transfer/import-file.ts'
 import { newCounts } from '../../../src/agents/transfer/progress.ts'
-import { PathMap, type Tree } from '../../../src/agents/transfer/tree.ts'
+import { PathMap, type ReadableTree } from '../../../src/agents/transfer/tree.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { startTransferRig, type TransferRig, textOf, treeOf } from '../../support/transfer-rig.ts'
 
 const TEXTS = ['/a=1', '/d/', '/d/ü "q"=\n\0☃', '/d/_h/', '/t/+90', '/t/k=4+80', '/z=']
 
-async function exported(tree: Tree, hidden = true): Promise<string> {
+async function exported(tree: ReadableTree, hidden = true): Promise<string> {
   const out = new PassThrough()
   const written = text(out)
   const report = { phase: () => undefined, note: () => undefined }
@@ -85,7 +85,7 @@ async function importInto(rig: TransferRig, content: string, options: Partial<Fi
     toPrefix: undefined,
     mirror: false,
     concurrency: 2,
-    patienceMs: 500,
+    retryTimeoutMs: 500,
     report: { phase: () => undefined, note: () => undefined },
     counts: newCounts(),
     onChecked: () => undefined,
@@ -231,7 +231,7 @@ test.each([
 ])('an export is kept from one that differs in %j: %s', async (changed, why) => {
   const content = await exported(treeOf('/a=1'))
   const { header } = await check(content)
-  expect(await whyKeep(await fileOf(content), { ...header, ...changed })).toBe(why)
+  expect(await reasonNotToOverwrite(await fileOf(content), { ...header, ...changed })).toBe(why)
 })
 
 test.each([

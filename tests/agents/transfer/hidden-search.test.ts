@@ -1,8 +1,8 @@
 /** Searching the history for hidden keys: what is found while a busy source drops it, and what is said when not all of it was read. */
 import { expect, test } from 'vitest'
-import { HiddenPlaces } from '../../../src/agents/transfer/hidden.ts'
+import { HiddenPaths } from '../../../src/agents/transfer/hidden.ts'
 import { type HiddenSearchOptions, searchHidden } from '../../../src/agents/transfer/hidden-search.ts'
-import { Retry } from '../../../src/agents/transfer/retry.ts'
+import { Retrier } from '../../../src/agents/transfer/retry.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import type { EventJson } from '../../../src/client/keys/node.ts'
 import type { PollOptions } from '../../../src/client/watch/poll.ts'
@@ -25,9 +25,9 @@ function sourceOf(index: number, keyOf: (index: number) => string, oldest: (poll
 async function search(source: HiddenSearchOptions['source'], more: Partial<HiddenSearchOptions> = {}) {
   const { signal } = new AbortController()
   const notes: string[] = []
-  const hidden = new HiddenPlaces([], '/')
+  const hidden = new HiddenPaths([], '/')
   const report = { phase: () => undefined, note: (code: string, text: string) => void notes.push(`${code}: ${text}`) }
-  const retry = new Retry('source', 500, signal, () => undefined)
+  const retry = new Retrier('source', 500, signal, () => undefined)
   const next = await searchHidden({ source, path: '/', retry, hidden, report, signal, ...more })
   return { next, places: hidden.all, notes }
 }

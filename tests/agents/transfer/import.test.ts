@@ -44,7 +44,7 @@ test('it copies, follows until asked to end, verifies', async () => {
   await source.client.delete('/a')
   await eventually('the changes', async () => (await target.show()).join() === '/_h/,/_h/x=2+500,/b=3')
   await source.client.set('/_h/y', '4')
-  cutOver.ask('now')
+  cutOver.request('now')
   const { verdict, refusedCount } = await running
   expect(verdict).toMatchObject({ equal: true, sourceNodes: 4, targetNodes: 4, extras: 0 })
   expect(refusedCount).toBe(0)
@@ -110,7 +110,7 @@ test('clusters that share an id, as those started with the same flags do, are to
 test('a target that goes away for good ends it with its name', async () => {
   const { source, target, said, start } = await startPair()
   // The client tries again by itself for a second or so.
-  const running = start({ patienceMs: 2_000 })
+  const running = start({ retryTimeoutMs: 2_000 })
   running.catch(() => undefined)
   await eventually('that it follows', () => said.includes('following'))
   await target.http.close()
@@ -151,7 +151,7 @@ test('a copy that fell due while the original lives on comes back, and goes with
   await target.client.delete('/d/k')
   await eventually('that it is back', async () => (await target.show()).includes('/d/k=1+1'))
   await source.client.delete('/d', { recursive: true })
-  cutOver.ask('now')
+  cutOver.request('now')
   expect((await running).verdict).toMatchObject({ equal: true, extras: 0, targetNodes: 0 })
   expect(await target.show()).toEqual([])
 })
@@ -172,7 +172,7 @@ test('hidden keys of a muster go to a target that lists none, are asked for ther
   await eventually('the removal', async () => !(await target.show()).join().includes('/d'))
   await source.client.set('/_late/z', '4')
   await source.client.delete('/_h/x')
-  cutOver.ask('now')
+  cutOver.request('now')
   const { verdict } = await running
   expect(verdict).toMatchObject({ equal: true, sourceNodes: 5, targetNodes: 5, extras: 0, settled: 0 })
   expect(await target.show()).toEqual(['/_h/', '/_h/_deeper/', '/_h/_deeper/y=2', '/_late/', '/_late/z=4'])
@@ -225,10 +225,10 @@ test('a source without a majority is copied only on request', async () => {
 
 test.each(['source', 'target'] as const)('a %s that is cut off meanwhile gives no verdict', async (side) => {
   const pair = await startPair()
-  const running = pair.start({ patienceMs: 0 })
+  const running = pair.start({ retryTimeoutMs: 0 })
   await eventually('that it follows', () => pair.said.includes('following'))
   pair[side].http.member.refusal = 'MUSTER_NO_LEADER'
-  pair.cutOver.ask('quiet')
+  pair.cutOver.request('quiet')
   await expect(running).rejects.toThrow(new RegExp(`the ${side} has not answered.*no majority confirms`))
 })
 

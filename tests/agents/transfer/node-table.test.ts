@@ -2,8 +2,8 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { isSamePrint, printOfNode, printOfPath, TreeDigest } from '../../../src/agents/transfer/fingerprint.ts'
-import { Mark, NodeTable } from '../../../src/agents/transfer/node-table.ts'
+import { hashNode, hashPath, isSameHash, NodeSetDigest } from '../../../src/agents/transfer/fingerprint.ts'
+import { NodeFlag, NodeTable } from '../../../src/agents/transfer/node-table.ts'
 import type { TreeNode } from '../../../src/agents/transfer/tree.ts'
 import { cases } from '../../support/search.ts'
 
@@ -15,32 +15,32 @@ test('a table answers as a map does, also when it has grown', () => {
   for (let n = 0; n < 20_000; n++) {
     const path = `/d/${(n * 7919) % 12_000}`
     const value = `v${n}`
-    const slot = table.put(printOfPath(path), printOfNode(file(path, value)))
-    const mark = n % 3 === 0 ? Mark.source : Mark.target
+    const slot = table.put(hashPath(path), hashNode(file(path, value)))
+    const mark = n % 3 === 0 ? NodeFlag.source : NodeFlag.target
     table.mark(slot, mark)
-    table.setDue(slot, n)
+    table.setExpiry(slot, n)
     model.set(path, { value, marks: (model.get(path)?.marks ?? 0) | mark })
   }
   expect(table.size).toBe(model.size)
   for (const [path, { value, marks }] of model) {
-    const slot = table.find(printOfPath(path))
-    expect(table.hasContent(slot, printOfNode(file(path, value)))).toBe(true)
-    expect(table.hasContent(slot, printOfNode(file(path, `${value}x`)))).toBe(false)
-    expect(table.has(slot, Mark.source)).toBe((marks & Mark.source) > 0)
+    const slot = table.find(hashPath(path))
+    expect(table.hasContent(slot, hashNode(file(path, value)))).toBe(true)
+    expect(table.hasContent(slot, hashNode(file(path, `${value}x`)))).toBe(false)
+    expect(table.has(slot, NodeFlag.source)).toBe((marks & NodeFlag.source) > 0)
   }
-  expect(table.find(printOfPath('/none'))).toBe(-1)
-  const both = [...model.values()].filter(({ marks }) => marks === (Mark.source | Mark.target)).length
-  expect(table.count(Mark.source | Mark.target, Mark.imported)).toBe(both)
-  table.unmarkAll(Mark.source)
-  expect(table.count(Mark.source, 0)).toBe(0)
-  expect(table.count(Mark.target, 0)).toBeGreaterThan(0)
+  expect(table.find(hashPath('/none'))).toBe(-1)
+  const both = [...model.values()].filter(({ marks }) => marks === (NodeFlag.source | NodeFlag.target)).length
+  expect(table.count(NodeFlag.source | NodeFlag.target, NodeFlag.imported)).toBe(both)
+  table.unmarkAll(NodeFlag.source)
+  expect(table.count(NodeFlag.source, 0)).toBe(0)
+  expect(table.count(NodeFlag.target, 0)).toBeGreaterThan(0)
 })
 
 test('a due time beyond 68 years is kept as the longest one', () => {
   const table = new NodeTable()
-  const slot = table.put(printOfPath('/a'), printOfNode(file('/a', '')))
-  table.setDue(slot, 1e12)
-  expect(table.due(slot)).toBe(2 ** 31 - 1)
+  const slot = table.put(hashPath('/a'), hashNode(file('/a', '')))
+  table.setExpiry(slot, 1e12)
+  expect(table.expiry(slot)).toBe(2 ** 31 - 1)
 })
 
 test('what counts of a node changes its print: path, kind, value, having a TTL; the time that is left does not', () => {
@@ -53,9 +53,9 @@ test('what counts of a node changes its print: path, kind, value, having a TTL; 
     { path: '/a/b', dir: true, value: '', ttlSeconds: undefined },
     file('/a/bx', ''),
   ]
-  const prints = [node, ...others].map((one) => JSON.stringify(printOfNode(one)))
+  const prints = [node, ...others].map((one) => JSON.stringify(hashNode(one)))
   expect(new Set(prints).size).toBe(prints.length)
-  expect(isSamePrint(printOfNode(file('/a/b', 'x', 5)), printOfNode(file('/a/b', 'x', 400)))).toBe(true)
+  expect(isSameHash(hashNode(file('/a/b', 'x', 5)), hashNode(file('/a/b', 'x', 400)))).toBe(true)
 })
 
 test('texts that differ in one character anywhere have prints that differ in each part', () => {
@@ -63,7 +63,7 @@ test('texts that differ in one character anywhere have prints that differ in eac
     fc.property(fc.string({ minLength: 1, maxLength: 40 }), fc.nat(), (text, n) => {
       const at = n % text.length
       const changed = `${text.slice(0, at)}${String.fromCharCode(text.charCodeAt(at) ^ 1)}${text.slice(at + 1)}`
-      const [one, other] = [printOfPath(text), printOfPath(changed)]
+      const [one, other] = [hashPath(text), hashPath(changed)]
       return one.a !== other.a && one.b !== other.b
     }),
     { numRuns: cases(2_000) },
@@ -73,7 +73,7 @@ test('texts that differ in one character anywhere have prints that differ in eac
 test('half a million paths have no two prints in common, in the bits that the table keeps', () => {
   const seen = new Set<bigint>()
   for (let n = 0; n < 500_000; n++) {
-    const { a, b } = printOfPath(`/services/${n % 100}/instance-${n}`)
+    const { a, b } = hashPath(`/services/${n % 100}/instance-${n}`)
     seen.add((BigInt(a >>> 0) << 32n) | BigInt((b | 1) >>> 0))
   }
   expect(seen.size).toBe(500_000)
@@ -82,8 +82,8 @@ test('half a million paths have no two prints in common, in the bits that the ta
 test('a digest does not depend on the order, and notices a node that comes twice, is missing or has changed', () => {
   const nodes = Array.from({ length: 200 }, (_, n) => file(`/k${n}`, `${n}`))
   const digestOf = (list: readonly TreeNode[]): string => {
-    const digest = new TreeDigest()
-    for (const node of list) digest.add(printOfNode(node))
+    const digest = new NodeSetDigest()
+    for (const node of list) digest.add(hashNode(node))
     return digest.toString()
   }
   const whole = digestOf(nodes)

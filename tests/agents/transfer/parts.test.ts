@@ -1,27 +1,27 @@
 /** The small parts of a transfer: hidden places, names of POST, work side by side, patience, paths. */
 import { expect, test } from 'vitest'
-import { HiddenPlaces } from '../../../src/agents/transfer/hidden.ts'
+import { HiddenPaths } from '../../../src/agents/transfer/hidden.ts'
 import { inOrderIndex } from '../../../src/agents/transfer/in-order.ts'
-import { Retry } from '../../../src/agents/transfer/retry.ts'
+import { Retrier } from '../../../src/agents/transfer/retry.ts'
 import { PathMap } from '../../../src/agents/transfer/tree.ts'
 import { WorkerPool } from '../../../src/agents/transfer/worker-pool.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import { eventually } from '../../support/eventually.ts'
 
 test('a hidden place is the path up to each name that begins with "_", and is new once', () => {
-  const places = new HiddenPlaces(['/_named', '/outside/_x'], '/')
-  expect(places.see('/a/b/c')).toBe(false)
-  expect(places.see('/a/_h/b/_i/c')).toBe(true)
-  expect(places.see('/a/_h/other')).toBe(false)
-  expect(places.see('/_k')).toBe(true)
-  expect(places.see('/not_hidden/x_')).toBe(false)
+  const places = new HiddenPaths(['/_named', '/outside/_x'], '/')
+  expect(places.observe('/a/b/c')).toBe(false)
+  expect(places.observe('/a/_h/b/_i/c')).toBe(true)
+  expect(places.observe('/a/_h/other')).toBe(false)
+  expect(places.observe('/_k')).toBe(true)
+  expect(places.observe('/not_hidden/x_')).toBe(false)
   expect(places.all).toEqual(['/_named', '/outside/_x', '/a/_h', '/a/_h/b/_i', '/_k'])
 })
 
 test('a hidden place that comes with the listing of another one is not listed by itself', () => {
-  const places = new HiddenPlaces(['/_a', '/_a/b', '/_a/b/c', '/_a/b/_h', '/plain', '/d/_e'], '/')
-  expect(places.apart).toEqual(['/_a', '/_a/b/_h', '/d/_e'])
-  expect(new HiddenPlaces(['/_app/x', '/_app/_y'], '/_app').apart).toEqual(['/_app/_y'])
+  const places = new HiddenPaths(['/_a', '/_a/b', '/_a/b/c', '/_a/b/_h', '/plain', '/d/_e'], '/')
+  expect(places.toListSeparately).toEqual(['/_a', '/_a/b/_h', '/d/_e'])
+  expect(new HiddenPaths(['/_app/x', '/_app/_y'], '/_app').toListSeparately).toEqual(['/_app/_y'])
 })
 
 test('names that POST made are known by their form, and by not being far ahead of the index', () => {
@@ -36,14 +36,14 @@ test('names that POST made are known by their form, and by not being far ahead o
 })
 
 test('under a prefix only what lies below it counts, also when the prefix itself is hidden', () => {
-  const places = new HiddenPlaces(['/_app/_x', '/other/_y'], '/_app')
-  places.see('/_app/a/_z/k')
+  const places = new HiddenPaths(['/_app/_x', '/other/_y'], '/_app')
+  places.observe('/_app/a/_z/k')
   expect(places.all).toEqual(['/_app/_x', '/_app/a/_z'])
 })
 
 test('more hidden places than anybody has are counted, not kept', () => {
-  const places = new HiddenPlaces([], '/')
-  for (let n = 0; n < 10_005; n++) places.see(`/_${n}`)
+  const places = new HiddenPaths([], '/')
+  for (let n = 0; n < 10_005; n++) places.observe(`/_${n}`)
   expect([places.all.length, places.missed]).toEqual([10_000, 5])
 })
 
@@ -72,7 +72,7 @@ test('no more work runs side by side than there are lanes, and a failure stops w
 
   const failing = new WorkerPool(1)
   await failing.add(async () => Promise.reject(new Error('no')))
-  await failing.settle()
+  await failing.waitUntilIdle()
   await expect(failing.add(task)).rejects.toThrow('no')
   await expect(failing.drain()).rejects.toThrow('no')
 })
@@ -80,10 +80,10 @@ test('no more work runs side by side than there are lanes, and a failure stops w
 test('what may pass is asked again; what will not, at once given up', async () => {
   const over = new AbortController()
   const waits: string[] = []
-  const retry = new Retry('target', 5_000, over.signal, ({ message }) => waits.push(message))
+  const retry = new Retrier('target', 5_000, over.signal, ({ message }) => waits.push(message))
   const away = new ClientError('MUSTER_CLIENT_UNREACHABLE', 'away', { definite: true, retriable: true })
   let calls = 0
-  const result = await retry.ask(async () => {
+  const result = await retry.run(async () => {
     calls += 1
     if (calls < 3) throw away
     return calls
@@ -93,16 +93,16 @@ test('what may pass is asked again; what will not, at once given up', async () =
     throw error
   }
   const limit = new ApiError(500, 300, 'Raft Internal Error', 'etcdserver: too many requests (keyBytesMax reached)', 0)
-  await expect(retry.ask(() => failing(limit))).rejects.toBe(limit)
+  await expect(retry.run(() => failing(limit))).rejects.toBe(limit)
   const missing = new ApiError(404, 100, 'Key not found', '/a', 1)
-  await expect(retry.ask(() => failing(missing))).rejects.toBe(missing)
-  const short = new Retry('target', 0, over.signal, () => undefined)
-  await expect(short.ask(() => failing(away))).rejects.toMatchObject({
+  await expect(retry.run(() => failing(missing))).rejects.toBe(missing)
+  const short = new Retrier('target', 0, over.signal, () => undefined)
+  await expect(short.run(() => failing(away))).rejects.toMatchObject({
     code: 'MUSTER_TRANSFER_TARGET_GONE',
     cause: away,
   })
   over.abort(new Error('enough'))
-  await expect(retry.ask(async () => 1)).rejects.toThrow('enough')
+  await expect(retry.run(async () => 1)).rejects.toThrow('enough')
 })
 
 test.each([

@@ -74,7 +74,7 @@ test('while it follows, the target is never behind the source', async () => {
   const { running, phases } = importing(source, target, cutOver)
   await eventually('that it follows', () => phases.includes('following'))
   expect((await target.client.position()).index).toBeGreaterThanOrEqual(1_000_001)
-  cutOver.ask('now')
+  cutOver.request('now')
   await running
 })
 
@@ -86,7 +86,7 @@ test('the target ends where the source does, also when much happened there that 
   await eventually('that it follows', () => phases.includes('following'))
   await source.client.set('/k', 'v', { ttl: 500 })
   for (let n = 0; n < 100; n++) await source.client.refresh('/k', { ttl: 500 })
-  cutOver.ask('now')
+  cutOver.request('now')
   const { index } = await running
   expect(index).toMatchObject({ inOrder: 41, source: (await source.client.position()).index })
   expect(index.target).toBe(index.source)

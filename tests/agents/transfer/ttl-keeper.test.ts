@@ -1,6 +1,6 @@
 /** Copies live as long as the originals, and a look that was overtaken by a change does no harm. */
 import { expect, onTestFinished, test } from 'vitest'
-import { applyEvents } from '../../../src/agents/transfer/apply.ts'
+import { applyEvents } from '../../../src/agents/transfer/apply-events.ts'
 import { NodeTable } from '../../../src/agents/transfer/node-table.ts'
 import { newCounts } from '../../../src/agents/transfer/progress.ts'
 import { PathMap, type TreeNode } from '../../../src/agents/transfer/tree.ts'
@@ -57,7 +57,7 @@ function run(keeper: TtlKeeper, holds: Holds = {}): Running {
         if (holds.refreshes === true) await hold(started.refreshes, path)
         started.refreshed.push(`${path} ${ttlSeconds}`)
       },
-      late: (count) => void started.lates.push(count),
+      onLate: (count) => void started.lates.push(count),
     },
     started.over.signal,
   )
@@ -107,7 +107,7 @@ test.each([
   const { looks, refreshed, over, running } = run(keeper, { looks: true })
   await eventually('the look', () => looks.length === 1)
   change(keeper)
-  expect(keeper.settled('/k')).toBeUndefined()
+  expect(keeper.pendingRefresh('/k')).toBeUndefined()
   looks[0]?.go()
   // What follows from the answer happens before the loop turns.
   await new Promise((done) => setImmediate(done))
@@ -124,9 +124,9 @@ test('whoever changes a key waits for a refresh that is under way already', asyn
   await eventually('both refreshes', () => refreshes.length === 2)
   const order: string[] = []
   keeper.track('/d/k', 500)
-  const settled = keeper.settled('/d/k')?.then(() => order.push(`changed after ${refreshed}`))
+  const settled = keeper.pendingRefresh('/d/k')?.then(() => order.push(`changed after ${refreshed}`))
   const below = keeper.forgetBelow('/d').then(() => order.push(`removed after ${refreshed}`))
-  expect(keeper.settled('/other')).toBeUndefined()
+  expect(keeper.pendingRefresh('/other')).toBeUndefined()
   expect(order).toEqual([])
   refreshes.find(({ path }) => path === '/d/k')?.go()
   await Promise.all([settled, below])
@@ -141,7 +141,7 @@ test('a refresh that ends after its key was set anew leaves the new time alone',
   await eventually('the refresh', () => refreshes.length === 1)
   keeper.track('/k', 500)
   refreshes[0]?.go()
-  await eventually('its end', () => keeper.settled('/k') === undefined)
+  await eventually('its end', () => keeper.pendingRefresh('/k') === undefined)
   keeper.track('/later', 0.1)
   await eventually('another key to be due', () => refreshes.length > 1)
   expect(refreshes.map(({ path }) => path)).toEqual(['/k', '/later'])
@@ -185,9 +185,9 @@ test.each([
       lookUp: async (path) => alive(path),
       refresh: async (node, ttlSeconds) => {
         await new Promise<void>((go) => held.push(go))
-        if (!(await target.refresh(node, ttlSeconds))) await target.putAgain(node)
+        if (!(await target.refresh(node, ttlSeconds))) await target.recreate(node)
       },
-      late: () => undefined,
+      onLate: () => undefined,
     },
     over.signal,
   )

@@ -1,55 +1,55 @@
 /**
- * Carries the source's changes over, in order.
+ * Applies the source's events to the target, in order.
  *
- * Owns: what each event means for the target, which of them may go side by side, what may be removed. Leaves to others: single
- * writes (target), reading events (feed).
+ * It decides which events may be applied concurrently, and which keys may be removed. `target.ts` performs the writes, and `event-feed.ts`
+ * reads the events.
  */
 import type { EventJson } from '../../client/keys/node.ts'
 import type { QueuedEvent } from './event-queue.ts'
 import type { LiveTree } from './live-tree.ts'
-import { Mark, type NodeTable } from './node-table.ts'
-import type { Counts } from './progress.ts'
-import type { Target } from './target.ts'
+import { NodeFlag, type NodeTable } from './node-table.ts'
+import type { TransferCounts } from './progress.ts'
+import type { TargetCluster } from './target.ts'
 import type { PathMap, TreeNode } from './tree.ts'
 import type { TtlKeeper } from './ttl-keeper.ts'
 import { WorkerPool } from './worker-pool.ts'
-import { forgetWritten, noteWritten, removeWritten } from './written-keys.ts'
+import { markWritten, removeWritten, unmarkWritten } from './written-keys.ts'
 
 export interface ApplyOptions {
-  readonly target: Target
+  readonly target: TargetCluster
   readonly targetTree: LiveTree
   readonly paths: PathMap
   readonly table: NodeTable
-  /** A removed directory goes with all that is in it, whoever wrote that. Otherwise only what this run wrote. */
+  /** If true, a deleted directory is removed with all its contents. Otherwise only the keys that this run wrote are removed. */
   readonly mirror: boolean
   readonly concurrency: number
-  readonly counts: Counts
+  readonly counts: TransferCounts
   readonly ttls: TtlKeeper
 }
 
-/** Keys that are written side by side. The last change of each is enough: its state is what counts. */
-const GATHERED_MAX = 256
+/** The most keys in one batch of concurrent writes. Only the last change of each key is applied, since only its final state matters. */
+const BATCH_KEYS_MAX = 256
 
-/** Changes of keys that do not depend on each other. */
-type Gathered = Map<string, QueuedEvent>
+/** Events for keys that do not depend on each other. */
+type EventBatch = Map<string, QueuedEvent>
 
-/** Carries events over. @throws as `Target.put`. */
+/** Applies events to the target. @throws as `TargetCluster.put`. */
 export async function applyEvents(events: readonly QueuedEvent[], options: ApplyOptions): Promise<void> {
   const { paths, counts } = options
-  let gathered: Gathered = new Map()
+  let batch: EventBatch = new Map()
   const flush = async (): Promise<void> => {
     const workers = new WorkerPool(options.concurrency)
     try {
-      for (const [path, queued] of gathered) await workers.add(() => applyToKey(path, queued, options))
+      for (const [path, queued] of batch) await workers.add(() => applyToKey(path, queued, options))
       await workers.drain()
     } finally {
-      await workers.settle()
-      gathered = new Map()
+      await workers.waitUntilIdle()
+      batch = new Map()
     }
   }
   for (const queued of events) {
     const key = queued.event.node.key ?? '/'
-    // What goes above the subtree takes all of it along.
+    // Deleting an ancestor deletes the whole subtree.
     const isAbove = isRemoval(queued.event) && (key === '/' || paths.from.startsWith(`${key}/`))
     const path = isAbove ? paths.to : paths.toTarget(key)
     counts.events += 1
@@ -59,10 +59,10 @@ export async function applyEvents(events: readonly QueuedEvent[], options: Apply
       await applyToDirectory(path, queued, options)
       continue
     }
-    // A key that was set and removed again leaves the directories that were made on its way.
-    const isUndone = gathered.has(path) && isRemoval(queued.event)
-    if (gathered.size >= GATHERED_MAX || isUndone || hasAncestor(gathered, path)) await flush()
-    gathered.set(path, queued)
+    // A key that was set and then deleted leaves its parent directories behind, so both events must be applied.
+    const isUndone = batch.has(path) && isRemoval(queued.event)
+    if (batch.size >= BATCH_KEYS_MAX || isUndone || hasAncestor(batch, path)) await flush()
+    batch.set(path, queued)
   }
   await flush()
 }
@@ -72,14 +72,14 @@ async function applyToKey(path: string, queued: QueuedEvent, options: ApplyOptio
   const node = nodeOf(path, queued)
   if (isRemoval(queued.event)) {
     ttls.forget(path)
-    forgetWritten(path, options.table)
-    await ttls.settled(path)
+    unmarkWritten(path, options.table)
+    await ttls.pendingRefresh(path)
     await target.remove(path, { dir: false })
     return
   }
-  note(node, options)
-  await ttls.settled(path)
-  // Due already: its end is the next that is heard of it.
+  recordWrite(node, options)
+  await ttls.pendingRefresh(path)
+  // The key has already expired, and its next event will be the expiry.
   if (node.ttlSeconds !== undefined && node.ttlSeconds <= 0) return
   await target.put(node)
 }
@@ -88,25 +88,25 @@ async function applyToDirectory(path: string, queued: QueuedEvent, options: Appl
   const { target, targetTree, table, ttls, counts, mirror, concurrency } = options
   if (!isRemoval(queued.event)) {
     const node = nodeOf(path, queued)
-    note(node, options)
-    await ttls.settled(path)
+    recordWrite(node, options)
+    await ttls.pendingRefresh(path)
     await target.put(node)
     return
   }
   ttls.forget(path)
-  await ttls.settled(path)
+  await ttls.pendingRefresh(path)
   await ttls.forgetBelow(path)
   if (mirror) {
     await target.remove(path, { dir: true, recursive: true })
     return
   }
-  const mayGo = (slot: number): boolean => table.has(slot, Mark.imported)
-  await removeWritten(targetTree.below(path), { target, table, ttls, counts, concurrency, mayGo })
+  const shouldRemove = (slot: number): boolean => table.has(slot, NodeFlag.imported)
+  await removeWritten(targetTree.below(path), { target, table, ttls, counts, concurrency, shouldRemove })
 }
 
-/** Notes what is about to be written. */
-function note(node: TreeNode, { table, ttls }: ApplyOptions): void {
-  noteWritten(node, table)
+/** Records a node that is about to be written. */
+function recordWrite(node: TreeNode, { table, ttls }: ApplyOptions): void {
+  markWritten(node, table)
   if (node.ttlSeconds === undefined) ttls.forget(node.path)
   else ttls.track(node.path, node.ttlSeconds)
 }
@@ -123,14 +123,14 @@ function isRemoval({ action }: EventJson): boolean {
   return action === 'delete' || action === 'compareAndDelete' || action === 'expire'
 }
 
-/** etcd 2.3 leaves `dir` out when a directory expires; the node before has it. */
+/** etcd 2.3 omits `dir` when a directory expires, but `prevNode` has it. */
 function isDirectory({ action, node, prevNode }: EventJson): boolean {
   return node.dir === true || (action === 'expire' && prevNode?.dir === true)
 }
 
-function hasAncestor(gathered: Gathered, path: string): boolean {
+function hasAncestor(batch: EventBatch, path: string): boolean {
   for (let at = path.lastIndexOf('/'); at > 0; at = path.lastIndexOf('/', at - 1)) {
-    if (gathered.has(path.slice(0, at))) return true
+    if (batch.has(path.slice(0, at))) return true
   }
   return false
 }
