@@ -1,5 +1,5 @@
 /**
- * Refuses to be imported by a Node.js that is too old. The first import of every entry: modules are run in the order of their imports.
+ * Throws if Node.js is too old. Every entry point imports this first, since modules run in the order of their imports.
  */
 import { unsupportedNodeMessage } from '../platform/node-version.ts'
 

@@ -1,8 +1,8 @@
 /**
- * The client library: what `import { MusterClient } from 'musterd/client'` gives.
+ * The entry point of the client library: `import { MusterClient } from 'musterd/client'`.
  *
- * Owns: the public names, and what a client can do beyond keys: sessions, locks, elections, registering services and finding them.
- * Leaves to others: doing it (`../client/`, `../catalog/`, `../agents/register/`). Loads nothing of the server.
+ * It lists the public exports, and adds sessions, locks, elections, service registration and discovery to the key-value client. It loads no
+ * server code.
  */
 import './check-node.ts'
 import { type Registered, type RegisterOptions, register } from '../agents/register/register.ts'
@@ -90,36 +90,39 @@ export type { DocumentValue } from '../document/json.ts'
  * await runJob({ fence: lock.fence, signal: lock.signal })
  */
 export class MusterClient extends KeysClient {
-  /** Opens a session: a sign of life, and what locks and leaderships are held by. @throws RangeError; ClientError; the signal's reason. */
+  /** Opens a session, a heartbeat that keeps locks and leaderships alive. @throws RangeError; ClientError; the signal's reason. */
   session(options?: SessionOptions): Promise<Session> {
     return openSession(this, options)
   }
 
   /**
-   * Waits until a lock is ours; the key of that path is not touched. Advisory: send `lock.fence` along with what you do under it.
-   * @throws CoordinationError when a given session ended; RangeError; ClientError; the signal's reason.
+   * Waits until the lock is acquired. The key at `path` itself is not modified. Locks are advisory: send `lock.fence` with the operations
+   * that the lock protects.
+   * @throws CoordinationError if the given session has ended; RangeError; ClientError; the signal's reason.
    */
   lock(path: string, options?: LockOptions): Promise<Lock> {
     return acquireLock(this, path, options)
   }
 
-  /** An election, to stand for or to observe; the key of that path is not touched. @throws RangeError on a path that is none. */
+  /**
+   * Returns an election to campaign in or to observe. The key at `path` itself is not modified. @throws RangeError if the path is invalid.
+   */
   election(path: string): Election {
     return new Election(this, path)
   }
 
   /**
-   * Registers a service of this process and renews it, through failures of the store, until it is closed.
-   * @throws RegisterError on names, addresses and times that make no sense; the signal's reason.
+   * Registers a service of this process, and keeps renewing it until it is closed, even across store failures.
+   * @throws RegisterError for invalid names, addresses or durations; the signal's reason.
    */
   register(options: RegisterOptions): Promise<Registered> {
     return register(this, options)
   }
 
   /**
-   * The instances of a service, now and whenever they change; those that are critical or draining only with `healthyOnly: false`.
-   * While no server can be asked the last list stands, and is told once more as `stale`. Ends as `watch` does.
-   * @throws RegisterError on a name that is none; ClientError that asking again will not change.
+   * Yields the instances of a service, now and whenever they change. Critical and draining instances are included only with `healthyOnly:
+   * false`. While no server is reachable, the last list is yielded once more as `stale`. Ends as `watch` does.
+   * @throws RegisterError if the name is invalid; a ClientError that is not retryable.
    * @example
    * for await (const { instances } of client.discover('api')) pool.replace(instances)
    */
@@ -127,7 +130,7 @@ export class MusterClient extends KeysClient {
     return discover(this, name, options)
   }
 
-  /** The instances of a service now. @throws RegisterError on a name that is none; ClientError; the signal's reason. */
+  /** The current instances of a service. @throws RegisterError if the name is invalid; ClientError; the signal's reason. */
   discoverNow(name: string, options?: DiscoverOptions): Promise<InstanceList> {
     return discoverNow(this, name, options)
   }

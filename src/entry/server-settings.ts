@@ -1,8 +1,7 @@
 /**
- * From what a program asks of an embedded member to the settings of one.
+ * Defines the options of `startServer`, and converts them to a member's configuration.
  *
- * Owns: the options of `startServer`, their defaults, and how they become the words that `server/config/` reads, so that a value is
- * checked by the same rules wherever it is said. Leaves to others: ports and folders (`server.ts`).
+ * The options are turned into command-line arguments for `server/config/`, so they are validated by the same rules as those of `musterd`.
  */
 import { randomUUID } from 'node:crypto'
 import { isIPv6 } from 'node:net'
@@ -13,8 +12,8 @@ import type { OptionKind } from '../server/config/option.ts'
 import { OPTIONS, type OptionKey } from '../server/config/options.ts'
 import type { TestClock } from './test-clock.ts'
 
-/** What a program gives for an option of each kind. Lists may be given as one text, too. */
-interface ValueOfKind extends Record<OptionKind, unknown> {
+/** The value type for each kind of option. A list may also be given as one string. */
+interface EmbeddedValueOfKind extends Record<OptionKind, unknown> {
   readonly name: string
   readonly text: string
   readonly output: string
@@ -26,41 +25,41 @@ interface ValueOfKind extends Record<OptionKind, unknown> {
   readonly urls: string | readonly string[]
 }
 
-/** Said in another way to `startServer`, or without a meaning there. */
-type Unused =
+/** Options of `musterd` that `startServer` takes in another form, or that do not apply to it. */
+type ExcludedOption =
   | ('name' | 'dataDir' | 'listenClientUrls' | 'listenPeerUrls' | 'initialAdvertisePeerUrls' | 'initialCluster')
   | ('logLevel' | 'logFormat' | 'logOutput')
   | ('proxy' | 'proxyFailureWaitMs' | 'proxyRefreshIntervalMs' | 'proxyDialTimeoutMs')
   | ('proxyWriteTimeoutMs' | 'proxyReadTimeoutMs' | 'proxyConnection' | 'discoveryFallback')
 
-/** Any other option of `musterd`, by its name on the page of options in camel case; times end in `Ms`. */
+/** Any other option of `musterd`, by its documented name in camel case. Durations end in `Ms`. */
 export type ServerOverrides = {
-  readonly [Key in Exclude<OptionKey, Unused>]?: ValueOfKind[(typeof OPTIONS)[Key]['kind']]
+  readonly [Key in Exclude<OptionKey, ExcludedOption>]?: EmbeddedValueOfKind[(typeof OPTIONS)[Key]['kind']]
 }
 
-/** What `startServer` takes. */
+/** The options of `startServer`. */
 export interface ServerOptions extends ServerOverrides {
-  /** This member's name; `default` when missing. */
+  /** This member's name. Defaults to `default`. */
   readonly name?: string
-  /** Where it keeps its data. Missing: a temporary folder that is removed when it stops. */
+  /** The data directory. Defaults to a temporary folder that is removed when the server stops. */
   readonly dataDir?: string
-  /** An IP address, or `localhost`; 127.0.0.1 when missing. */
+  /** An IP address, or `localhost`. Defaults to 127.0.0.1. */
   readonly host?: string
-  /** Where clients are served; 0 or missing: a free one. */
+  /** The client port. If 0 or missing, a free port is chosen. */
   readonly port?: number
-  /** Where other members are heard; 0 or missing: a free one, or that of `initialCluster`. */
+  /** The peer port. If 0 or missing, the port from `initialCluster` is used, or else a free port. */
   readonly peerPort?: number
-  /** Peer URL of each first member by its name, this one included. Missing: this member alone. */
+  /** The peer URL of each initial member by name, including this member. Defaults to a single-member cluster. */
   readonly initialCluster?: Readonly<Record<string, string>>
-  /** Made by `testClock`: by it the keys live that have a TTL. True time when missing. */
+  /** A clock from `testClock`, by which keys with a TTL expire. Defaults to real time. */
   readonly clock?: TestClock
-  /** A pino logger; silent when missing. Its level is left alone. */
+  /** A pino logger, whose level is not changed. By default nothing is logged. */
   readonly logger?: Logger
-  /** Aborted while the server starts, it does not; later, it stops. */
+  /** Aborting cancels the start, or stops the server if it is already running. */
   readonly signal?: AbortSignal
 }
 
-/** Where a server listens: chosen before it starts, since a member's identity follows from its peer URL. */
+/** The ports that a server listens on. They are chosen before it starts, since a member's id is derived from its peer URL. */
 export interface Ports {
   readonly client: number
   readonly peer: number
@@ -69,20 +68,20 @@ export interface Ports {
 const OWN_OPTIONS: ReadonlySet<string> = new Set([
   ...['name', 'dataDir', 'host', 'port', 'peerPort', 'initialCluster', 'logger', 'signal', 'clock'],
 ])
-const NO_OPTIONS: ReadonlySet<string> = new Set<Unused>([
+const EXCLUDED_OPTIONS: ReadonlySet<string> = new Set<ExcludedOption>([
   ...(['listenClientUrls', 'listenPeerUrls', 'initialAdvertisePeerUrls', 'logLevel', 'logFormat'] as const),
   ...(['logOutput', 'proxy', 'proxyFailureWaitMs', 'proxyRefreshIntervalMs', 'proxyDialTimeoutMs'] as const),
   ...(['proxyWriteTimeoutMs', 'proxyReadTimeoutMs', 'proxyConnection', 'discoveryFallback'] as const),
 ])
 
-/** The peer port that the options name; 0: none. @throws RangeError when `initialCluster` does not name this member. */
+/** The peer port that the options specify, or 0 if none. @throws RangeError if `initialCluster` does not include this member. */
 export function peerPortOf(options: ServerOptions): number {
   if (options.peerPort !== undefined && options.peerPort !== 0) return options.peerPort
   if (options.initialCluster === undefined) return 0
   return Number(new URL(ownPeerUrl(options, options.initialCluster)).port)
 }
 
-/** Settings of the member. @throws RangeError with one sentence when they are not possible. */
+/** Builds the member's configuration. @throws RangeError with one sentence if the options are invalid. */
 export function serverConfig(options: ServerOptions, dataDir: string, ports: Ports): Config {
   const { name = 'default', host = '127.0.0.1', initialCluster } = options
   const authority = isIPv6(host) ? `[${host}]` : host
@@ -91,30 +90,32 @@ export function serverConfig(options: ServerOptions, dataDir: string, ports: Por
   const clientUrl = `${isSecure ? 'https' : 'http'}://${authority}:${ports.client}`
   const peerUrl = `${isPeerSecure ? 'https' : 'http'}://${authority}:${ports.peer}`
   const advertised = initialCluster === undefined ? peerUrl : ownPeerUrl(options, initialCluster)
-  const words = [
+  const args = [
     ...[`--name=${name}`, `--data-dir=${dataDir}`],
     ...[`--listen-client-urls=${clientUrl}`, `--listen-peer-urls=${peerUrl}`],
     `--initial-advertise-peer-urls=${advertised}`,
     ...(options.advertiseClientUrls === undefined ? [`--advertise-client-urls=${clientUrl}`] : []),
-    ...(initialCluster === undefined ? aloneWords(options) : [`--initial-cluster=${clusterText(initialCluster)}`]),
-    ...overrideWords(options),
+    ...(initialCluster === undefined
+      ? singleMemberArgs(options)
+      : [`--initial-cluster=${clusterText(initialCluster)}`]),
+    ...overrideArgs(options),
   ]
-  const loaded = loadConfig(words, {})
+  const loaded = loadConfig(args, {})
   if ('config' in loaded) return loaded.config
   const [sentence = ''] = (loaded.exit.stderr ?? '').split('\n')
   throw new RangeError(sentence.replace(/^musterd: /, ''))
 }
 
-/** Clusters that were founded on the same free port one after the other are not the same cluster. */
-function aloneWords(options: ServerOptions): readonly string[] {
+/** Adds a random cluster token, so that clusters that reuse the same free port one after the other get different ids. */
+function singleMemberArgs(options: ServerOptions): readonly string[] {
   const isNamed = (options.initialClusterToken ?? options.discovery ?? options.discoverySrv) !== undefined
   return isNamed ? [] : [`--initial-cluster-token=${randomUUID()}`]
 }
 
-function overrideWords(options: ServerOptions): readonly string[] {
+function overrideArgs(options: ServerOptions): readonly string[] {
   return Object.entries(options).flatMap(([key, value]) => {
     if (OWN_OPTIONS.has(key) || value === undefined) return []
-    const option = NO_OPTIONS.has(key) ? undefined : OPTIONS[key as OptionKey]
+    const option = EXCLUDED_OPTIONS.has(key) ? undefined : OPTIONS[key as OptionKey]
     if (option === undefined) throw new RangeError(`"${key}" is not an option of an embedded server`)
     return [`--${option.flag}=${Array.isArray(value) ? value.join(',') : String(value)}`]
   })

@@ -1,8 +1,8 @@
 /**
- * A member inside another program: what `import { startServer } from 'musterd'` gives.
+ * Runs a member inside another program: `import { startServer } from 'musterd'`.
  *
- * Owns: its life in a process that is not ours: no signal handlers, no end of the process, nothing left behind by `stop`: neither
- * listener, nor timer, nor temporary folder. Leaves to others: the member (`server/member.ts`), its settings (`server-settings.ts`).
+ * The process belongs to that program, so this installs no signal handlers and never exits. `stop` leaves no listener, timer or temporary
+ * folder behind.
  */
 import './check-node.ts'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -14,49 +14,48 @@ import type { Member } from '../server/running.ts'
 import { startMember } from '../server/start/start-member.ts'
 import { MusterClient } from './client.ts'
 import { type Ports, peerPortOf, type ServerOptions, serverConfig } from './server-settings.ts'
-import { timeOf } from './test-clock.ts'
+import { clockOptionsOf } from './test-clock.ts'
 
 export type { ServerOptions, ServerOverrides } from './server-settings.ts'
 export { type TestClock, testClock } from './test-clock.ts'
 
-/** Between choosing a free port and listening there, somebody else may take it; so often others are chosen. */
-const PORT_CHOICES_MAX = 5
+/** Another process may take a free port before the server listens on it. The start is attempted this many times, each time with new ports. */
+const PORT_ATTEMPTS_MAX = 5
 
-/** How `stop` stops. */
+/** The options of `stop`. */
 export interface StopOptions {
-  /** Give leadership away first, so that a cluster's writes go on without an election. True by default. */
+  /** Transfer leadership first, so that the cluster's writes continue without an election. True by default. */
   readonly transferLeadership?: boolean
 }
 
 /** A member that runs in this process. */
 export interface EmbeddedServer {
-  /** Where clients are served: the first of `clientUrls`. */
+  /** The client URL: the first of `clientUrls`. */
   readonly url: string
   readonly clientUrls: readonly string[]
   readonly peerUrls: readonly string[]
   /** 16 hex digits. */
   readonly memberId: string
   readonly clusterId: string
-  /** Where its data are; when none was given, a folder that `stop` removes. */
+  /** The data directory. If none was given, it is a temporary folder that `stop` removes. */
   readonly dataDir: string
-  /** Resolves when it has stopped: with the error that ended it, or undefined after `stop`. Never rejects. */
+  /** Resolves when the server has stopped: with the error that ended it, or undefined after `stop`. Never rejects. */
   readonly finished: Promise<Error | undefined>
   /**
-   * A client of this server alone, without credentials. It does not go over TCP, nor needs to know the server's certificate; other
-   * members are asked over TCP once `sync` has found them. Closed with the server at the latest.
+   * Creates a client for this server, without credentials. It connects in memory, so it needs neither TCP nor the server's certificate.
+   * Other members are reached over TCP once `sync` has found them. The client is closed when the server stops.
    */
   client(): MusterClient
-  /** Answers or ends what waits, writes what is not written, closes. Safe to call twice. */
+  /** Completes or aborts pending requests, flushes pending writes, and closes. Safe to call twice. */
   stop(options?: StopOptions): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
 }
 
 /**
- * Starts a member in this process and resolves once clients are served. Of several that form a cluster each waits for a
- * majority, so start them together.
+ * Starts a member in this process and resolves once it serves clients. Members of one cluster each wait for a majority, so start them
+ * concurrently.
  *
- * @throws RangeError on options that are not possible; an Error with a `code` beginning `MUSTER_` when it cannot start; the
- * signal's reason.
+ * @throws RangeError for invalid options; an Error whose `code` begins with `MUSTER_` if it cannot start; the signal's reason.
  * @example
  * await using server = await startServer()
  * await server.client().set('/greeting', 'hello')
@@ -65,14 +64,14 @@ export async function startServer(options: ServerOptions = {}): Promise<Embedded
   const { signal } = options
   signal?.throwIfAborted()
   const log = childLog(options)
-  for (let left = PORT_CHOICES_MAX; ; left -= 1) {
+  for (let left = PORT_ATTEMPTS_MAX; ; left -= 1) {
     const ports = await choosePorts(options)
     try {
       return await startAt(options, ports, log)
     } catch (error) {
       signal?.throwIfAborted()
-      const isChosen = (options.port ?? 0) === 0 || peerPortOf(options) === 0
-      if (left === 1 || !isChosen || codeOf(error) !== 'MUSTER_LISTEN_FAILED') throw error
+      const hasAutoPort = (options.port ?? 0) === 0 || peerPortOf(options) === 0
+      if (left === 1 || !hasAutoPort || codeOf(error) !== 'MUSTER_LISTEN_FAILED') throw error
     }
   }
 }
@@ -88,13 +87,13 @@ async function startAt(options: ServerOptions, ports: Ports, log: Logger): Promi
     member = await startMember(serverConfig(options, dataDir, ports), log, {
       isEmbedded: true,
       signal: options.signal,
-      ...timeOf(options.clock),
+      ...clockOptionsOf(options.clock),
     })
     const server = new Embedded(member, dataDir, removeData)
     await server.untilReady(options.signal)
     return server
   } catch (error) {
-    // What went wrong first is what the caller has to know.
+    // Ignore errors from stopping, so that the caller gets the original error.
     await member?.stop({ handOver: false }).catch(() => {})
     await removeData()
     throw error
@@ -115,7 +114,7 @@ class Embedded implements EmbeddedServer {
     this.#member = member
     this.dataDir = dataDir
     this.#removeData = removeData
-    // A member that ends by itself, because its disk failed or it was removed from its cluster, leaves nothing behind either.
+    // Also clean up when the member ends by itself, because its disk failed or it was removed from its cluster.
     this.finished = member.finished.then(async (error) => {
       await this.stop({ transferLeadership: false }).catch(() => {})
       return error
@@ -142,7 +141,7 @@ class Embedded implements EmbeddedServer {
     return this.#member.clusterId
   }
 
-  /** Resolves once clients are served; from then on the signal stops the server. @throws what kept it from it; the signal's reason. */
+  /** Resolves once the server serves clients. From then on, the signal stops the server. @throws the startup error; the signal's reason. */
   async untilReady(signal: AbortSignal | undefined): Promise<void> {
     const ended = this.#member.finished.then((error) => {
       throw error ?? new Error('the server was stopped while it started')
@@ -169,10 +168,10 @@ class Embedded implements EmbeddedServer {
   }
 
   client(): MusterClient {
-    const inner = new Set(this.#clientUrls)
+    const ownUrls = new Set(this.#clientUrls)
     const client = new MusterClient({
       endpoints: this.#clientUrls,
-      connect: (origin) => (inner.has(origin) ? this.#member.connect() : undefined),
+      connect: (origin) => (ownUrls.has(origin) ? this.#member.connect() : undefined),
     })
     this.#clients.add(client)
     client.closed.addEventListener('abort', () => this.#clients.delete(client), { once: true })
@@ -199,7 +198,7 @@ class Embedded implements EmbeddedServer {
   }
 }
 
-/** A level that is changed over HTTP changes for this member, not for the program's logger. */
+/** Uses a child logger, so that a level change over HTTP affects only this member and not the program's logger. */
 function childLog({ logger, name = 'default' }: ServerOptions): Logger {
   if (logger !== undefined) return logger.child({ member: name })
   // Without a destination pino opens standard output, and adds a handler for the process's exit.
@@ -213,7 +212,7 @@ async function choosePorts(options: ServerOptions): Promise<Ports> {
   return { client: given.client || (free.pop() as number), peer: given.peer || (free.pop() as number) }
 }
 
-/** Different ports at which nobody listens now. */
+/** Finds distinct ports that are currently free. */
 async function freePorts(count: number, host: string): Promise<number[]> {
   const servers: Server[] = []
   try {

@@ -1,21 +1,21 @@
 /**
- * The clock of tests: keys with a TTL fall due when a test says so, not when it has waited for them.
+ * A clock for tests, which lets a test expire keys with a TTL without waiting for them.
  *
- * Owns: what programs see of it. Leaves to others: how members live by it (`server/skipped-time.ts`).
+ * This is its public interface. The implementation is in `server/skipped-time.ts`.
  */
 import { SkippedTime } from '../server/skipped-time.ts'
 
 /**
- * Time for keys, which goes on by itself and can be moved ahead. All servers of a cluster are given the same one. Clients keep to true
- * time: a session whose key fell due hears of it with its next heartbeat.
+ * The TTL clock of a cluster. It runs in real time, and can also be advanced. Give the same clock to all servers of a cluster. Clients use
+ * real time, so a session whose key has expired finds out with its next heartbeat.
  */
 export interface TestClock {
   /**
-   * Lets time pass at once. Resolves when every server with this clock has seen it, and what fell due by then is gone.
+   * Advances the clock. Resolves when every server with this clock has caught up, and all keys that are due have expired.
    *
-   * @param ms whole milliseconds, up to a hundred years.
-   * @throws RangeError on another number; an Error when no server runs with this clock, or some do not follow a leader for half a
-   * minute; the signal's reason.
+   * @param ms Whole milliseconds, up to a hundred years.
+   * @throws RangeError for any other number; an Error if no server runs with this clock, or some have no leader for half a minute; the
+   * signal's reason.
    */
   advance(ms: number, options?: { readonly signal?: AbortSignal }): Promise<void>
 }
@@ -33,8 +33,8 @@ export function testClock(): TestClock {
   return new SkippedTime()
 }
 
-/** What a member is given for it. @throws RangeError on a clock of another make. */
-export function timeOf(clock: TestClock | undefined): { readonly time?: SkippedTime } {
+/** The member options for a clock. @throws RangeError if the clock was not created by `testClock`. */
+export function clockOptionsOf(clock: TestClock | undefined): { readonly time?: SkippedTime } {
   if (clock === undefined) return {}
   if (!(clock instanceof SkippedTime)) throw new RangeError('"clock" is one that testClock() made')
   return { time: clock }
