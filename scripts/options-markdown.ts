@@ -1,7 +1,7 @@
 /**
  * The text of `docs/options.md`: every option, and every flag of etcd that is not one of them, with what it meets.
  */
-import { shownDefault } from '../src/server/config/command-line.ts'
+import { formatDefault } from '../src/server/config/command-line.ts'
 import { OBSOLETE_FLAGS, type ObsoleteFlag } from '../src/server/config/obsolete.ts'
 import type { Option } from '../src/server/config/option.ts'
 import { OPTION_ROWS } from '../src/server/config/options.ts'
@@ -37,7 +37,7 @@ export function renderOptionsPage(): string {
 
 function renderOption(option: Option): string {
   const { flag, placeholder, unit, min, max, choices, isClusterWide, help } = option
-  const lines = [`### \`--${flag} ${placeholder}\``, '', help, '', `- Default: ${shownDefault(option)}`]
+  const lines = [`### \`--${flag} ${placeholder}\``, '', help, '', `- Default: ${formatDefault(option)}`]
   if (choices !== undefined) lines.push(`- One of: ${choices.join(', ')}`)
   if (min !== undefined && max !== undefined) lines.push(`- Range: ${min} to ${max} ${unit ?? ''}`.trimEnd())
   if (isClusterWide) lines.push('- Must be the same on all members: they refuse a member with another value')
@@ -57,8 +57,8 @@ ${obsoleteTable('refused', 'Refused, because going on would do harm', 'Why')}`
 }
 
 /** Flags with the same note share a row. */
-function obsoleteTable(fate: ObsoleteFlag['fate'], title: string, column: string): string {
-  const rows = OBSOLETE_FLAGS.filter((row) => row.fate === fate).sort((a, b) => (a.flag < b.flag ? -1 : 1))
+function obsoleteTable(fate: ObsoleteFlag['handling'], title: string, column: string): string {
+  const rows = OBSOLETE_FLAGS.filter((row) => row.handling === fate).sort((a, b) => (a.flag < b.flag ? -1 : 1))
   const lines = [...Map.groupBy(rows, ({ note }) => note)].map(([note, alike]) => {
     const text = fate === 'renamed' ? `--${note}` : note
     const flags = alike.map(({ flag }) => `\`--${flag}\``).join(', ')

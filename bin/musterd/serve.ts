@@ -12,7 +12,7 @@ import type { ProcessLog } from '../../src/platform/log.ts'
 import { printable, printableStack } from '../../src/platform/printable.ts'
 import type { ServiceManager } from '../../src/platform/supervisor/systemd-notify.ts'
 import type { Config } from '../../src/server/config/config.ts'
-import type { Running } from '../../src/server/running.ts'
+import type { RunningServer } from '../../src/server/running.ts'
 import { setHeapLimit } from './heap-limit.ts'
 import { keepPausesShort } from './short-pauses.ts'
 
@@ -27,7 +27,7 @@ const SAME_SIGNAL_MS = 1_000
 let config: Config
 let output: ProcessLog
 let serviceManager: ServiceManager | undefined
-let started: Running | undefined
+let started: RunningServer | undefined
 let stoppingSinceMs: number | undefined
 
 /**

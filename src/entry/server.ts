@@ -10,7 +10,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import pino, { type Logger } from 'pino'
-import type { Member } from '../server/running.ts'
+import type { RunningMember } from '../server/running.ts'
 import { startMember } from '../server/start/start-member.ts'
 import { MusterClient } from './client.ts'
 import { type Ports, peerPortOf, type ServerOptions, serverConfig } from './server-settings.ts'
@@ -82,7 +82,7 @@ async function startAt(options: ServerOptions, ports: Ports, log: Logger): Promi
   const removeData = async (): Promise<void> => {
     if (isEphemeral) await rm(dataDir, { recursive: true, force: true, maxRetries: 3 })
   }
-  let member: Member | undefined
+  let member: RunningMember | undefined
   try {
     member = await startMember(serverConfig(options, dataDir, ports), log, {
       isEmbedded: true,
@@ -103,14 +103,14 @@ async function startAt(options: ServerOptions, ports: Ports, log: Logger): Promi
 class Embedded implements EmbeddedServer {
   readonly dataDir: string
   readonly finished: Promise<Error | undefined>
-  readonly #member: Member
+  readonly #member: RunningMember
   readonly #removeData: () => Promise<void>
   readonly #clients = new Set<MusterClient>()
   #clientUrls: readonly string[] = []
   #stopping: Promise<void> | undefined
   #unlisten = (): void => {}
 
-  constructor(member: Member, dataDir: string, removeData: () => Promise<void>) {
+  constructor(member: RunningMember, dataDir: string, removeData: () => Promise<void>) {
     this.#member = member
     this.dataDir = dataDir
     this.#removeData = removeData

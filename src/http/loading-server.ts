@@ -1,6 +1,6 @@
 /**
  * The HTTP server that runs while a member loads its data or waits for other members. It reports the loading progress until the main server
- * takes over its listeners. `server/start/loading.ts` decides when to start it and supplies the progress.
+ * takes over its listeners. `server/start/startup-progress.ts` decides when to start it and supplies the progress.
  *
  * Key requests fail as they do during an election (500 with error 301), which etcd client libraries treat as temporary: the Go client moves
  * on to the next member, and Patroni retries. Each connection is closed after its response, so that no client stays attached to a member

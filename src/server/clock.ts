@@ -1,11 +1,9 @@
 /**
- * The true clocks behind the `Clock` port.
- *
- * Owns: nothing but the two calls. Everything pure is handed this port or a fake.
+ * The real implementation of the `Clock` interface. Pure modules receive either this clock or a fake.
  */
 import type { Clock } from '../replica/ports.ts'
 
-/** Monotonic time from the process's own counter, wall time from the system. */
+/** Monotonic time from `performance.now()` and wall time from the system. */
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),

@@ -1,4 +1,4 @@
-/** What every part of a member is built from: its settings, its identity, its clock and its bounds. */
+/** The context shared by all components of a member: its settings, identity, clock and resource limits. */
 
 import { resolve } from 'node:path'
 import type { Logger } from 'pino'
@@ -9,22 +9,25 @@ import type { MemberId } from '../raft/types.ts'
 import type { Clock } from '../replica/ports.ts'
 import type { Config } from './config/config.ts'
 import { Overload } from './health/overload.ts'
-import type { MemberHome } from './running.ts'
+import type { MemberRuntimeOptions } from './running.ts'
 import type { MemberData } from './start/open-data.ts'
-import type { Share } from './start/open-files.ts'
+import type { FileBudget } from './start/open-files.ts'
 import type { MemberTls } from './tls/member-tls.ts'
 
-/** What a start has before it reads the data. */
-export interface StartParts {
+/** The part of the context that is available before the data directory is read. */
+export interface StartupContext {
   readonly config: Config
   readonly log: Logger
   readonly tls: MemberTls
-  readonly share: Share
-  readonly home: MemberHome
+  readonly fileBudget: FileBudget
+  readonly runtime: MemberRuntimeOptions
 }
 
-/** Parts keep it for as long as they run. So it does not hold the log that was read at the start, which may be large. */
-export interface MemberContext extends StartParts {
+/**
+ * Components keep the context for as long as they run. It therefore does not reference the Raft log that was read at startup, which may be
+ * large.
+ */
+export interface MemberContext extends StartupContext {
   readonly clusterId: string
   readonly id: MemberId
   /** The data directory, as an absolute path. */
@@ -40,10 +43,15 @@ export interface MemberContext extends StartParts {
   readonly stopping: AbortSignal
 }
 
-export function contextOf(parts: StartParts, { state }: MemberData, time: Clock, stopping: AbortSignal): MemberContext {
+export function createMemberContext(
+  parts: StartupContext,
+  { state }: MemberData,
+  time: Clock,
+  stopping: AbortSignal,
+): MemberContext {
   const { clusterId, memberId: id } = state.raft.identity
   const directory = resolve(parts.config.dataDir)
-  const memoryBytes = parts.home.memoryBytes ?? usableBytes(parts.config.memoryLimitBytes)
+  const memoryBytes = parts.runtime.memoryBytes ?? usableBytes(parts.config.memoryLimitBytes)
   const usage = new DiskUsage(directory)
   const overload = new Overload(parts.log)
   const clock: Clock = {

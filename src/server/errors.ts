@@ -1,25 +1,23 @@
 /**
- * Conditions that keep a member from starting, or end it.
- *
- * Owns: the codes, which are API, and the class that carries them. Messages are one sentence for the user.
+ * Errors that prevent a member from starting, or stop it. The codes are public API. Each message is one sentence for the user.
  */
 import { CodedError } from '../platform/coded-error.ts'
 
-/** Every code of a MemberError. Never reused. */
+/** The codes of a MemberError. A code is never reused. */
 export type MemberErrorCode =
-  /** A listener could not be had. */
+  /** A listener could not be opened. */
   | 'MUSTER_LISTEN_FAILED'
-  /** This process may have too few files open to serve anybody. */
+  /** The open-file limit of the process is too low to serve clients. */
   | 'MUSTER_FEW_OPEN_FILES'
-  /** The cluster to be joined does not answer, or is not the one of the options. */
+  /** The cluster to join does not respond, or does not match the options. */
   | 'MUSTER_JOIN_FAILED'
   /** This member has been part of the cluster before, and its data are gone. */
   | 'MUSTER_ALREADY_BOOTSTRAPPED'
-  /** This member holds a backup, and its cluster has gone on with another disk in its place. */
+  /** This member was restored from a backup, but its cluster has continued with another data directory for the same member. */
   | 'MUSTER_RESTORED_ALONE'
-  /** Damaged data were to be put aside, and there is no place for more. */
+  /** Damaged data should be quarantined, but the quarantine is full. */
   | 'MUSTER_DAMAGED_DATA_KEPT'
-  /** A new cluster was to be made of a member that has no data. */
+  /** A new cluster was requested from a member that has no data. */
   | 'MUSTER_NOTHING_TO_KEEP'
   /** The member's folder and its data directory do not belong together. */
   | 'MUSTER_FOLDER_MISMATCH'

@@ -1,7 +1,5 @@
 /**
- * The composition root of a member: which parts it has, and the order in which they are built, started and stopped.
- *
- * Owns: that order. Decides nothing itself, and leaves to each folder how its part is built.
+ * The composition root of a member. It defines the member's components and the order in which they are built, started and stopped.
  */
 
 import { IdentityFile } from '../disk/identity-file.ts'
@@ -14,55 +12,59 @@ import { MemberDns } from './clients/dns.ts'
 import { buildHttpServer } from './clients/http-server.ts'
 import { systemClock } from './clock.ts'
 import { ClusterView } from './cluster/cluster-view.ts'
-import { untilLedByAnother } from './cluster/leader-transfer.ts'
+import { transferLeadership } from './cluster/leader-transfer.ts'
 import { MemberReporter } from './cluster/member-report.ts'
+import { OptionReconciler } from './cluster/option-reconciler.ts'
 import { buildPeerServer } from './cluster/peer-server.ts'
 import { Removal } from './cluster/removal.ts'
 import type { Replication } from './cluster/replication.ts'
 import { buildReplication } from './cluster/replication.ts'
-import { Upkeep } from './cluster/upkeep.ts'
-import type { StartParts } from './context.ts'
-import { contextOf } from './context.ts'
+import type { StartupContext } from './context.ts'
+import { createMemberContext } from './context.ts'
 import { watchCertificates } from './health/certificate-watch.ts'
 import { DirectoryWatch } from './health/directory-watch.ts'
-import { Eraser } from './health/eraser.ts'
-import { Health } from './health/health.ts'
+import { HealthMonitors } from './health/health.ts'
 import { memorySharesOf } from './health/memory-rules.ts'
+import { PurgeEraser } from './health/purge-eraser.ts'
 import { Scrub } from './health/scrub.ts'
 import { Telemetry } from './metrics/telemetry.ts'
-import { LostPassword } from './recovery/lost-password.ts'
-import type { Member, StopOptions } from './running.ts'
+import { RootPasswordReset } from './recovery/lost-password.ts'
+import type { MemberStopOptions, RunningMember } from './running.ts'
 import { listenAll } from './start/listen.ts'
-import type { Loading } from './start/loading.ts'
 import type { MemberData } from './start/open-data.ts'
-import { Serving } from './start/serving.ts'
+import { ClientStartup } from './start/serving.ts'
+import type { StartupProgress } from './start/startup-progress.ts'
 import { openPeerUrls } from './tls/protection.ts'
 
-/** What a stopping member allows for the hand-over, and then for answers that are still awaited. Milliseconds. */
-const HAND_OVER_MS_MAX = 1500
+/** Shutdown timeouts for the leadership transfer, and then for draining in-flight requests. */
+const LEADER_TRANSFER_MS_MAX = 1500
 const DRAIN_MS_MAX = 1500
 
-/** Builds a member on data that were read (`start/start-member.ts`), and starts it. */
-export async function startOn(data: MemberData, parts: StartParts, loading: Loading): Promise<Member> {
+/** Builds and starts a member from the data that `start/start-member.ts` has read. */
+export async function assembleMember(
+  data: MemberData,
+  parts: StartupContext,
+  loading: StartupProgress,
+): Promise<RunningMember> {
   const { disk } = data
-  const isOwed = data.state.raft.entries.some(
+  const isErasePending = data.state.raft.entries.some(
     (entry) => entry.kind === EntryKind.command && isOfKind(entry.data, 'purge'),
   )
-  const testTime = parts.home.time?.join()
+  const testTime = parts.runtime.time?.createMemberClock()
   const shutdown = new AbortController()
-  const context = contextOf(parts, data, testTime ?? systemClock, shutdown.signal)
+  const context = createMemberContext(parts, data, testTime ?? systemClock, shutdown.signal)
   const { config, log, tls, clusterId, id, directory, version, usage, stopping } = context
-  const { promise: finished, resolve: ended } = Promise.withResolvers<Error | undefined>()
+  const { promise: finished, resolve: resolveFinished } = Promise.withResolvers<Error | undefined>()
 
-  // Build. Nothing calls another part yet, so a part may refer to a later one through a function.
+  // Build. No component calls another yet, so a component may refer to a later one through a function.
   const telemetry: Telemetry = new Telemetry(context, { port: () => port, http: () => http })
-  const later = { health: () => health, removal: () => removal, scrub: () => scrub }
-  const replication: Replication = buildReplication(context, data, telemetry, later, ended)
+  const lazyParts = { health: () => health, removal: () => removal, scrub: () => scrub }
+  const replication: Replication = buildReplication(context, data, telemetry, lazyParts, resolveFinished)
   const { replica, driver, transport, handshakes } = replication
-  const health = new Health(context, disk, replication)
+  const health = new HealthMonitors(context, disk, replication)
   const scrub: Scrub = new Scrub({ disk, driver, replica, log })
   const port = buildMemberPort(context, replication, health, telemetry.metrics)
-  const own = new MemberReporter({
+  const reporter = new MemberReporter({
     member: port,
     replica,
     figures: telemetry.stats,
@@ -71,11 +73,11 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     loading,
     isPeerPortOpen: openPeerUrls(config).length > 0,
   })
-  const cluster = new ClusterView({ replica, own, transport, identity: handshakes.identity, tls: tls.peer })
-  const peerServer = buildPeerServer(context, replication, health, own)
+  const cluster = new ClusterView({ replica, reporter, transport, identity: handshakes.identity, tls: tls.peer })
+  const peerServer = buildPeerServer(context, replication, health, reporter)
   const catalog = new MemberCatalog(replica.store, {
     spareBytes: memorySharesOf(context.memoryBytes).catalog,
-    onIncomplete: health.views.incomplete,
+    onIncomplete: health.views.reportIncomplete,
   })
   const keyIndexes = new KeyIndexes(replica.store)
   const http = buildHttpServer(context, { member: port, cluster, catalog, keyIndexes, metrics: telemetry.metrics })
@@ -83,19 +85,19 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     catalog,
     store: replica.store,
     freshness: health.freshness,
-    onIncomplete: () => health.views.incomplete('dns'),
+    onIncomplete: () => health.views.reportIncomplete('dns'),
   })
-  const upkeep = new Upkeep(context, replica, data.fit)
-  const serving = new Serving(context, { replica, transport, port, http, dns, loading, upkeep })
+  const upkeep = new OptionReconciler(context, replica, data.folderMatch)
+  const serving = new ClientStartup(context, { replica, transport, port, http, dns, loading, reconciler: upkeep })
   const removal = new Removal({
     replica,
     log,
     isServing: () => http.addresses().length > 0,
     closeClients: () => serving.cancelCatchUp().then(() => http.close(DRAIN_MS_MAX)),
-    over: (error) => (error === undefined ? void stopOnce().catch(ended) : ended(error)),
+    exit: (error) => (error === undefined ? void stopOnce().catch(resolveFinished) : resolveFinished(error)),
   })
 
-  // Start: other members first, then the checks, and clients last.
+  // Start: peer connections first, then the health checks, and client listeners last.
   try {
     await listenAll(config.listenPeerUrls, (urls) => peerServer.listen(urls), log)
   } catch (error) {
@@ -103,55 +105,55 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     await Promise.all([transport.close(), peerServer.close()])
     throw error
   }
-  handshakes.begin(log)
+  handshakes.start(log)
   transport.setRemotes(replica.members.remotes())
   driver.start(replica)
-  health.begin(http)
-  scrub.begin()
-  testTime?.attend({ clusterId, replica, wake: driver.wake })
+  health.start(http)
+  scrub.start()
+  testTime?.attach({ clusterId, replica, wake: driver.wake })
   const { store, members } = replica
   const identityFile = new IdentityFile({ directory, clusterId, memberId: id, store, log, roster: members.bindings })
   const rewritten = (): void => {
     identityFile.ensureExists()
-    scrub.hurry()
+    scrub.runNow()
   }
-  const directoryWatch = new DirectoryWatch({ directory, disk, driver, replica, log, rewritten })
-  directoryWatch.begin()
-  new LostPassword({ directory, member: port, clock: systemClock, log, stopping })
-  new Eraser({ disk, driver, replica, log, isOwed, stopping })
+  const directoryWatch = new DirectoryWatch({ directory, disk, driver, replica, log, onRepaired: rewritten })
+  directoryWatch.start()
+  new RootPasswordReset({ directory, member: port, clock: systemClock, log, stopping })
+  new PurgeEraser({ disk, driver, replica, log, isErasePending, stopping })
   watchCertificates(context, replica.alarms)
-  telemetry.begin(replica, health, scrub, catalog)
-  const ready = serving.begin(removal)
+  telemetry.start(replica, health, scrub, catalog)
+  const ready = serving.start(removal)
 
-  // Stop: the checks first, then clients, then other members, and the disk last.
+  // Stop: the health checks first, then client listeners, then peer connections, and the disk last.
   const stop = async (handOver: boolean): Promise<void> => {
-    testTime?.leave()
+    testTime?.detach()
     shutdown.abort()
-    health.end()
+    health.stop()
     removal.cancel()
-    await serving.end()
+    await serving.stop()
     await dns.close()
-    if (handOver) await untilLedByAnother(replica, HAND_OVER_MS_MAX)
-    // What still waits when half of the time is over is told that the member stops, while its connection is there to hear it.
-    const halfTime = setTimeout(() => replica.stop(), DRAIN_MS_MAX / 2)
+    if (handOver) await transferLeadership(replica, LEADER_TRANSFER_MS_MAX)
+    // Halfway through the drain timeout, fail the requests that are still pending, while their connections can still carry the error.
+    const halfTimeTimer = setTimeout(() => replica.stop(), DRAIN_MS_MAX / 2)
     await http.close(DRAIN_MS_MAX)
-    cluster.end()
+    cluster.close()
     catalog.drop()
-    clearTimeout(halfTime)
+    clearTimeout(halfTimeTimer)
     replica.stop()
     await directoryWatch.stop()
     await driver.stop()
     await transport.close()
     await peerServer.close()
-    handshakes.end()
+    handshakes.stop()
     tls.close()
     await identityFile.stop()
     await scrub.stop()
     await disk.close()
-    ended(undefined)
+    resolveFinished(undefined)
   }
   let stopped: Promise<void> | undefined
-  const stopOnce = ({ handOver = true }: StopOptions = {}): Promise<void> => {
+  const stopOnce = ({ handOver = true }: MemberStopOptions = {}): Promise<void> => {
     stopped ??= stop(handOver)
     return stopped
   }

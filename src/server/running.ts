@@ -1,66 +1,66 @@
 /**
- * A running member or proxy, as whoever started it sees it.
- *
- * Owns: the shapes. Leaves to `member.ts` how one is put together.
+ * The handles that the caller gets for a running member or proxy. `member.ts` builds the member.
  */
 import type { Duplex } from 'node:stream'
 import type { DiskSpace } from '../disk/usage.ts'
-import type { ComparisonPace } from './health/consistency-check.ts'
+import type { ComparisonSchedule } from './health/consistency-check.ts'
 import type { SkippedTime } from './skipped-time.ts'
 
-/** What runs in this process. */
-export interface Running {
-  /** Resolves once clients are served. Rejects when this process cannot listen for them. */
+/** The member or proxy that runs in this process. */
+export interface RunningServer {
+  /** Resolves once clients are served. Rejects if the client listeners cannot be opened. */
   readonly ready: Promise<void>
-  /** Resolves when it has stopped: with the error that ended it, or undefined after `stop`. */
+  /** Resolves when the server has stopped: with the error that stopped it, or with undefined after `stop`. */
   readonly finished: Promise<Error | undefined>
   /** Safe to call twice. */
   stop(): Promise<void>
-  /** What it is and where it serves, for people. Call when it is ready. */
+  /** A human-readable description of the server and its URLs. Call it once `ready` has resolved. */
   describe(): string
 }
 
 /** A running member. */
-export interface Member {
+export interface RunningMember {
   /**
-   * Resolves once clients are served, the list names this member, and it votes: it has caught up with a majority. Rejects when it cannot listen for
-   * them; never settles for one that was removed.
+   * Resolves once the member has caught up with a majority, serves clients, is in the member list and is a voter. Rejects if the client
+   * listeners cannot be opened. Never settles for a removed member.
    */
   readonly ready: Promise<void>
-  /** Where clients are served, with true ports. Empty before this member has caught up. */
+  /** The client URLs, with the ports that were actually bound. Empty until this member has caught up. */
   readonly clientUrls: readonly string[]
   readonly peerUrls: readonly string[]
   readonly memberId: string
   readonly clusterId: string
-  /** One more connection for clients, from within this process. @returns the client's end. @throws Error when nobody is served. */
+  /** Opens an in-process client connection. @returns the client's end. @throws Error if the member is not serving clients. */
   connect(): Duplex
-  /** Hands leadership over, answers or ends what waits, flushes and closes. Safe to call twice; the first call decides how. */
-  stop(options?: StopOptions): Promise<void>
+  /**
+   * Transfers leadership, completes or fails pending requests, flushes and closes. Safe to call twice. The options of the first call apply.
+   */
+  stop(options?: MemberStopOptions): Promise<void>
   /** Resolves when the member has stopped: with the error that ended it, or undefined after `stop`. */
   readonly finished: Promise<Error | undefined>
 }
 
-export interface StopOptions {
-  /** Whether leadership is given away first. True by default. */
+export interface MemberStopOptions {
+  /** Whether to transfer leadership first. True by default. */
   readonly handOver?: boolean
 }
 
-/** Where a member lives. */
-export interface MemberHome {
-  /** In a program of somebody else's, which has metrics of its process itself. */
+/** Options from the code that hosts a member: `musterd`, an embedding program or a test. */
+export interface MemberRuntimeOptions {
+  /** The member runs inside another program, which exports its own process metrics. */
   readonly isEmbedded?: boolean
-  /** By which its keys live; true time when missing. */
+  /** The test clock by which keys expire. Defaults to real time. */
   readonly time?: SkippedTime
-  /** When its data are compared with those of others. For tests. */
-  readonly comparisonPace?: ComparisonPace
-  /** Hears how far the start is, while it takes long. */
-  readonly tell?: ((sentence: string) => void) | undefined
-  /** After how many milliseconds it does. For tests. */
+  /** The schedule of the consistency check. For tests. */
+  readonly comparisonPace?: ComparisonSchedule
+  /** Receives progress messages during a slow startup. */
+  readonly onProgress?: ((sentence: string) => void) | undefined
+  /** The milliseconds after which a startup counts as slow. For tests. */
   readonly longStartMs?: number
-  /** Ends a start that waits for the other members. */
+  /** Aborts a startup that is waiting for the other members. */
   readonly signal?: AbortSignal | undefined
-  /** Tells how much room its disk has. For tests. */
-  readonly room?: () => Promise<DiskSpace | undefined>
-  /** How much memory it may use. For tests. */
+  /** Replaces the measurement of disk space. For tests. */
+  readonly measureDiskSpace?: () => Promise<DiskSpace | undefined>
+  /** Overrides the member's memory limit. For tests. */
   readonly memoryBytes?: number
 }

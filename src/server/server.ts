@@ -1,8 +1,8 @@
 /**
- * What this process becomes: a member, or a proxy for others.
+ * Starts this process as a member or as a proxy.
  *
- * Owns: the choice. The data directory decides once it holds either; else the options do, and a member that comes too late for
- * its discovery token becomes a proxy. Leaves to others: both of them (`member.ts`, `proxy/start-proxy.ts`).
+ * If the data directory already belongs to one of the two, that decides. Otherwise the options do. A member that finds the cluster of its
+ * discovery token full becomes a proxy.
  */
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -12,18 +12,22 @@ import { StoreError } from '../store/errors.ts'
 import { DiscoveryError } from './bootstrap/errors.ts'
 import type { Config } from './config/config.ts'
 import { isProxyDirectory } from './proxy/cluster-file.ts'
-import type { MemberHome, Running } from './running.ts'
+import type { MemberRuntimeOptions, RunningServer } from './running.ts'
 import { startMember } from './start/start-member.ts'
 
 /**
- * Starts what options and data say.
+ * Starts a member or a proxy, depending on the options and the data directory.
  *
- * @param tell hears how far it is, while it takes long.
+ * @param onProgress receives progress messages during a slow startup.
  * @throws Error with a `code` beginning `MUSTER_` and one sentence for the user.
  */
-export async function start(config: Config, log: Logger, tell?: (sentence: string) => void): Promise<Running> {
+export async function start(
+  config: Config,
+  log: Logger,
+  onProgress?: (sentence: string) => void,
+): Promise<RunningServer> {
   if (isProxyDirectory(config.dataDir)) {
-    // Only who put them there knows which of the two is wanted.
+    // With both kinds of data present, only the operator can decide which is intended.
     if (await isMemberDirectory(config.dataDir)) {
       throw new StoreError(
         'MUSTER_DATA_DIR_UNUSABLE',
@@ -44,18 +48,18 @@ export async function start(config: Config, log: Logger, tell?: (sentence: strin
     log.warn('--proxy is ignored: the data directory is that of a member')
   }
   try {
-    return await asMember(config, log, tell)
+    return await runMember(config, log, onProgress)
   } catch (error) {
-    const isTooLate = error instanceof DiscoveryError && error.code === 'MUSTER_DISCOVERY_FULL'
-    if (!isTooLate || config.discoveryFallback === 'exit') throw error
+    const isClusterFull = error instanceof DiscoveryError && error.code === 'MUSTER_DISCOVERY_FULL'
+    if (!isClusterFull || config.discoveryFallback === 'exit') throw error
     log.warn('the cluster of the discovery token is full: falling back to a proxy for it')
     return startProxy(config, log, error.members)
   }
 }
 
 /**
- * Of a member of ours, or of etcd: the latter is refused by whoever opens it. A first start that failed leaves a database
- * behind that belongs to nobody yet. @throws StoreError when it cannot be opened.
+ * Whether the directory holds the data of a muster or etcd member. etcd data are rejected later, when the directory is opened. A failed
+ * first start leaves a database without an identity, which does not count. @throws StoreError if the database cannot be opened.
  */
 async function isMemberDirectory(dataDir: string): Promise<boolean> {
   if (existsSync(join(dataDir, 'member'))) return true
@@ -72,8 +76,12 @@ async function isMemberDirectory(dataDir: string): Promise<boolean> {
 const startProxy: typeof import('./proxy/start-proxy.ts').startProxy = async (...parts) =>
   (await import('./proxy/start-proxy.ts')).startProxy(...parts)
 
-async function asMember(config: Config, log: Logger, tell: MemberHome['tell']): Promise<Running> {
-  const member = await startMember(config, log, { tell })
+async function runMember(
+  config: Config,
+  log: Logger,
+  onProgress: MemberRuntimeOptions['onProgress'],
+): Promise<RunningServer> {
+  const member = await startMember(config, log, { onProgress })
   return {
     ready: member.ready,
     finished: member.finished,

@@ -1,15 +1,15 @@
 /**
- * Time that a test lets pass at once for the keys of the members that share it.
+ * A test clock that fast-forwards TTLs on all members that share it.
  *
- * Owns: how far their wall time is ahead, handing what is to pass to whoever leads, waiting until all have seen it. Leaves to others: what
- * falls due (the replica, as ever). Elections, timeouts and connections keep to true time: skipping an hour is no outage of one.
+ * It offsets their wall time, has the leader advance the replicated clock, and waits until every member has applied that. The replica
+ * expires keys as usual. Elections, timeouts and connections use real time, so skipping an hour does not look like an outage.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Clock } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
 import { systemClock } from './clock.ts'
 
-/** What is asked of a member, and how it is woken. */
+/** The parts of a member that the test clock reads, and a function that wakes its replica loop. */
 export interface TimedMember {
   readonly clusterId: string
   readonly replica: Pick<Replica, 'roleView' | 'clockNowMs'> & {
@@ -18,16 +18,16 @@ export interface TimedMember {
   readonly wake: () => void
 }
 
-/** So long is waited until every member has seen the time pass: there may be an election under way. Milliseconds. */
-const PASS_MS_MAX = 30_000
-const LOOK_MS = 1
-/** A hundred years; longer than any key lives. Milliseconds. */
+/** How long to wait for every member to apply the skipped time. An election may be in progress. */
+const ADVANCE_TIMEOUT_MS = 30_000
+const POLL_INTERVAL_MS = 1
+/** A hundred years, which is longer than any TTL. */
 const SKIP_MS_MAX = 100 * 365 * 24 * 3_600_000
 
-/** One time for any number of members, of one cluster or several. */
+/** A clock shared by any number of members, of one cluster or several. */
 export class SkippedTime {
   #aheadMs = 0
-  #passing: Promise<void> = Promise.resolve()
+  #lastAdvance: Promise<void> = Promise.resolve()
   readonly #members = new Set<MemberTime>()
 
   /** How far wall time is ahead of the system's, milliseconds. */
@@ -35,53 +35,53 @@ export class SkippedTime {
     return this.#aheadMs
   }
 
-  /** The clock of one more member, which counts as one of those that share this time from `attend` to `leave`. */
-  join(): MemberTime {
+  /** Creates the clock for one member. The member shares this time from `attach` until `detach`. */
+  createMemberClock(): MemberTime {
     return new MemberTime(this, this.#members)
   }
 
   /**
-   * Lets time pass. Resolves once every member that runs has seen it, and what fell due by then is gone. One call at a time; others
-   * wait for it.
+   * Advances the time. Resolves once every running member has reached the new time and all keys due by then have expired. Concurrent calls
+   * run one after another.
    *
    * @param ms whole milliseconds, 0 to `SKIP_MS_MAX`.
-   * @throws RangeError on another number; an Error when no member runs, or some do not follow a leader for half a minute; the
-   * signal's reason.
+   * @throws RangeError for any other number; an Error if no member is running, or if some member has no leader for 30 s; the signal's
+   * reason.
    */
   advance(ms: number, { signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    const isPossible = Number.isInteger(ms) && ms >= 0 && ms <= SKIP_MS_MAX
-    if (!isPossible) return Promise.reject(new RangeError(`time advances by 0 to ${SKIP_MS_MAX} ms, not ${ms}`))
-    const passed = this.#passing.then(() => this.#pass(ms, signal))
-    this.#passing = passed.catch(() => {})
-    return passed
+    const isValid = Number.isInteger(ms) && ms >= 0 && ms <= SKIP_MS_MAX
+    if (!isValid) return Promise.reject(new RangeError(`time advances by 0 to ${SKIP_MS_MAX} ms, not ${ms}`))
+    const advanced = this.#lastAdvance.then(() => this.#runAdvance(ms, signal))
+    this.#lastAdvance = advanced.catch(() => {})
+    return advanced
   }
 
-  async #pass(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  async #runAdvance(ms: number, signal: AbortSignal | undefined): Promise<void> {
     signal?.throwIfAborted()
-    this.#assertShared()
-    // The furthest of each cluster: its followers know the clock as they last heard of it.
+    this.#assertHasMembers()
+    // Start from the most advanced clock in each cluster, since a follower's clock may lag.
     const targetsMs = new Map<string, number>()
     for (const { clusterId, clockMs } of this.#members) {
       targetsMs.set(clusterId, Math.max(targetsMs.get(clusterId) ?? 0, clockMs + ms))
     }
     const targetOf = ({ clusterId }: MemberTime): number => targetsMs.get(clusterId) ?? 0
     this.#aheadMs += ms
-    const untilMs = systemClock.monotonicMs() + PASS_MS_MAX
+    const untilMs = systemClock.monotonicMs() + ADVANCE_TIMEOUT_MS
     for (;;) {
-      this.#assertShared()
+      this.#assertHasMembers()
       const members = [...this.#members]
-      if (members.every((member) => member.hasSeen(targetOf(member)))) return
+      if (members.every((member) => member.hasReached(targetOf(member)))) return
       if (systemClock.monotonicMs() > untilMs) {
         throw new Error('not every server with this clock follows one leader: time did not pass for all of them')
       }
-      for (const member of members) member.passUntil(targetOf(member))
-      await wait(LOOK_MS, undefined, { ...(signal && { signal }) }).catch((error: unknown) => {
+      for (const member of members) member.skipTo(targetOf(member))
+      await wait(POLL_INTERVAL_MS, undefined, { ...(signal && { signal }) }).catch((error: unknown) => {
         throw signal?.reason ?? error
       })
     }
   }
 
-  #assertShared(): void {
+  #assertHasMembers(): void {
     if (this.#members.size === 0) throw new Error('time passes only while a server runs with this clock')
   }
 }
@@ -98,14 +98,14 @@ class MemberTime implements Clock {
     this.#all = all
   }
 
-  /** From now on the member lives by this time. */
-  attend(member: TimedMember): void {
+  /** Makes the member follow the shared time. */
+  attach(member: TimedMember): void {
     this.#member = member
     this.#all.add(this)
   }
 
-  /** It has stopped. */
-  leave(): void {
+  /** Called when the member stops. */
+  detach(): void {
     this.#all.delete(this)
   }
 
@@ -124,29 +124,32 @@ class MemberTime implements Clock {
   }
 
   get clusterId(): string {
-    return this.#attended.clusterId
+    return this.#attachedMember.clusterId
   }
 
-  /** The replicated clock as the member knows it, milliseconds. */
+  /** The member's current value of the replicated clock, in milliseconds. */
   get clockMs(): number {
-    return this.#attended.replica.clockNowMs()
+    return this.#attachedMember.replica.clockNowMs()
   }
 
-  /** Whether its clock has come so far, and nothing is left that fell due by then. */
-  hasSeen(targetMs: number): boolean {
-    const { store } = this.#attended.replica
+  /** Whether the member's clock has reached `targetMs` and all keys due by then have expired. */
+  hasReached(targetMs: number): boolean {
+    const { store } = this.#attachedMember.replica
     return this.clockMs >= targetMs && (store.nextDeadlineMs() ?? Number.POSITIVE_INFINITY) > targetMs
   }
 
-  /** Its next turn passes what is missing, if it leads then; a leader that is just deposed passes nothing, and is not asked again. */
-  passUntil(targetMs: number): void {
-    const { replica, wake } = this.#attended
+  /**
+   * Makes the next iteration of the replica loop skip the remaining time, if the member is still the leader then. A leader that has just
+   * been deposed skips nothing, and is not given the skip again.
+   */
+  skipTo(targetMs: number): void {
+    const { replica, wake } = this.#attachedMember
     const isLeading = replica.roleView.role === 'leader'
     this.#skippedMs = isLeading ? Math.max(0, Math.ceil(targetMs - replica.clockNowMs())) : 0
     wake()
   }
 
-  get #attended(): TimedMember {
+  get #attachedMember(): TimedMember {
     if (this.#member === undefined) throw new Error('a member attends before its clock is asked')
     return this.#member
   }

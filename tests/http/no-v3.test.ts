@@ -25,9 +25,9 @@ test('a proxy passes that on', async () => {
   const { url } = await startRig()
   const proxy = new ProxyServer({
     ...{ isReadonly: false, peerUrls: [url], failureWaitMs: 60_000, refreshMs: 60_000, probeMs: 600_000 },
-    ...{ dialMsMax: 5000, writeMsMax: 5000, readMsMax: 0, answerMsMax: 10_000 },
+    ...{ dialMsMax: 5000, writeMsMax: 5000, readMsMax: 0, responseMsMax: 10_000 },
     list: async () => ({ members: [{ peerURLs: [url], clientURLs: [url] }] }),
-    remember() {},
+    saveCluster() {},
     log: { debug() {}, info() {}, warn() {}, error() {} },
   })
   await proxy.listen([new URL('http://127.0.0.1:0')])

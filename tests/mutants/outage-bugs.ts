@@ -1,7 +1,7 @@
 /** Bugs in holds and in the recovery of agents, which the simulated days of outages have to show. */
 import type { Bug } from './bug.ts'
 
-const LAST_RESORT = 'src/server/catalog/last-resort.ts'
+const LAST_RESORT = 'src/server/catalog/hold-policy.ts'
 
 function bug(rule: number, name: string, file: string, find: string, put: string): Bug {
   return {

@@ -7,7 +7,7 @@ import { requestEngine } from '../../src/agents/engine-client.ts'
 import { engineTarget } from '../../src/agents/engine-target.ts'
 import { checkHttp } from '../../src/agents/register/checks/http-check.ts'
 import { fetchListing } from '../../src/peer/listing.ts'
-import { Registry } from '../../src/server/bootstrap/token-registry.ts'
+import { DiscoveryRegistry } from '../../src/server/bootstrap/token-registry.ts'
 import { Upstreams } from '../../src/server/proxy/upstreams.ts'
 import { TestAuthority } from '../support/certificates.ts'
 import { NODE } from '../support/child.ts'
@@ -33,12 +33,12 @@ const CALLERS = {
   'a proxy': (url) => {
     const upstreams = new Upstreams({ dialMsMax: 0, writeMsMax: 0, readMsMax: 0, tls: side })
     return upstreams
-      .to(url)
+      .dispatcherFor(url)
       .request({ method: 'GET', path: '/' })
       .finally(() => upstreams.close())
   },
   discovery: (url) => {
-    const registry = new Registry({ url, proxy: '' })
+    const registry = new DiscoveryRegistry({ url, proxy: '' })
     return registry.view().finally(() => registry.close())
   },
 }

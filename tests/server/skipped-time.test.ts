@@ -13,13 +13,13 @@ class Turning {
   #clockMs = 0
 
   constructor(shared: SkippedTime, role: RoleView['role']) {
-    this.time = shared.join()
+    this.time = shared.createMemberClock()
     this.replica = {
       roleView: { role, term: 1, leader: undefined },
       clockNowMs: () => this.#clockMs,
       store: { nextDeadlineMs: () => (this.dueTurns > 0 ? 500 : undefined) },
     }
-    this.time.attend(this)
+    this.time.attach(this)
   }
 
   readonly wake = (): void => {

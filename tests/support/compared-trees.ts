@@ -13,7 +13,7 @@ import type { Command } from '../../src/store/commands/command.ts'
 import { realClock, TestMember } from './peer-members.ts'
 import { StoreRig, WALL_MS } from './store-rig.ts'
 
-const PACE = { lookMs: 10, restMs: 20, newcomerRestMs: 10, timeoutMs: 1000 }
+const PACE = { lookMs: 10, intervalMs: 20, afterJoinIntervalMs: 10, timeoutMs: 1000 }
 
 export interface ComparedOptions {
   /** Answers in place of the member. Null: it is of a release that knows nothing of comparisons. */
@@ -60,7 +60,7 @@ export class ComparedTree {
         },
       },
       ...{ transport: this.peer.transport, identity: this.peer.identity, tls: undefined },
-      ...{ clock: realClock, log: this.peer.log, pace: PACE },
+      ...{ clock: realClock, log: this.peer.log, schedule: PACE },
     })
   }
 
@@ -82,7 +82,7 @@ export async function comparedTrees(
 ): Promise<readonly ComparedTree[]> {
   const trees = Object.entries(options).map(([id, its]) => new ComparedTree(id, its))
   onTestFinished(async () => {
-    for (const { comparisons } of trees) comparisons.end()
+    for (const { comparisons } of trees) comparisons.stop()
     await Promise.all(trees.map(({ peer }) => peer.close()))
   })
   for (const tree of trees) {
@@ -92,7 +92,7 @@ export async function comparedTrees(
   for (const { id } of trees) {
     applyAll(trees, { kind: 'putMember', id, peerUrls: ['http://p'], name: `m${id}`, clientUrls: undefined })
   }
-  for (const tree of trees) tree.comparisons.begin()
+  for (const tree of trees) tree.comparisons.start()
   const [first] = trees
   if (first !== undefined) first.leads = true
   return trees

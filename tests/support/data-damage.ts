@@ -142,8 +142,8 @@ export class LoneMember {
         this.#passEnded()
       },
     }
-    const pace = { restMs: 3_600_000, bytesPerSecond: Number.POSITIVE_INFINITY }
-    this.scrub = new Scrub({ disk, driver, replica: { alarms, store: state.store }, log, pace })
+    const pace = { intervalMs: 3_600_000, bytesPerSecond: Number.POSITIVE_INFINITY }
+    this.scrub = new Scrub({ disk, driver, replica: { alarms, store: state.store }, log, schedule: pace })
     this.replica = replica
     this.#driver = driver
   }
@@ -166,7 +166,7 @@ export class LoneMember {
       throw error
     }
     member.#driver.start(member.replica)
-    member.scrub.begin()
+    member.scrub.start()
     const refused = await new Promise((done) => member.replica.quorumRead(done))
     if (refused !== undefined)
       throw new Error(`it does not serve: ${JSON.stringify(refused)}`, { cause: member.#fatal })
@@ -207,7 +207,7 @@ export class LoneMember {
     const ended = new Promise<void>((done) => {
       this.#passEnded = done
     })
-    this.scrub.hurry()
+    this.scrub.runNow()
     await ended
     if (this.#fatal !== undefined) throw this.#fatal
   }

@@ -66,7 +66,7 @@ export async function openRig(settings: Partial<TlsConfig>, options: RigOptions 
     role: options.role ?? 'client',
     settings: { ...NO_TLS, ...settings },
     log,
-    ownFolder: options.ownFolder ?? '',
+    selfSignedFolder: options.ownFolder ?? '',
     hosts: ['127.0.0.1'],
     limits: options.limits ?? {},
     ...(options.nowMs === undefined ? {} : { nowMs: options.nowMs }),

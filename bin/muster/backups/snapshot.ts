@@ -21,9 +21,9 @@ import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
 import { checkBootstrap } from '../../../src/server/config/bootstrap.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
-import { noteFounded, rootTokenOf } from '../../../src/server/config/member-folder.ts'
+import { markBootstrapped, readRootToken } from '../../../src/server/config/member-folder.ts'
 import { OPTIONS } from '../../../src/server/config/options.ts'
-import { type RestoredAccess, restoredAccess } from '../../../src/server/recovery/restored-access.ts'
+import { planRestoredAccess, type RestoredAccess } from '../../../src/server/recovery/restored-access.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
 import { runCommand, say } from '../cli/exit.ts'
 import { print, printLine, printNames } from '../cli/output.ts'
@@ -174,16 +174,16 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
   }))
   const admin =
     folder !== undefined && config.requireLogin && config.initialRootTokenHash !== ''
-      ? await rootTokenOf(config)
+      ? await readRootToken(config)
       : undefined
   let access: RestoredAccess = { puts: [], tokens: [], notices: [] }
   const secure = (contents: SnapshotContents): RestoredAccess['puts'] => {
-    access = restoredAccess(contents, admin)
+    access = planRestoredAccess(contents, admin)
     return access.puts
   }
   const restored = await restore({ file, dataDir, members, name, token, folder, secure, indexAhead: flags.indexAhead })
   // If the member looks for its data elsewhere, it now refuses to start empty.
-  await noteFounded(config)
+  await markBootstrapped(config)
   const { tokens, notices } = access
   for (const notice of notices) say(notice)
   const { clusterId, memberId, contents } = restored

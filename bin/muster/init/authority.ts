@@ -7,7 +7,7 @@ import { connect, createServer, type TLSSocket } from 'node:tls'
 import { DAY_MS } from '../../../src/platform/expiry.ts'
 import { readCertificates, readPrivateKey } from '../../../src/server/tls/certificates.ts'
 import { chainOf, coversHost, expiryOf, isRootCa, isSignedBy } from '../../../src/server/tls/chain.ts'
-import { issue, type Pair } from '../../../src/server/tls/issue.ts'
+import { type CertificatePair, issue } from '../../../src/server/tls/issue.ts'
 import type { CaFiles, CaName } from './description.ts'
 
 const CA_DAYS = 3650
@@ -24,7 +24,7 @@ export interface Order {
   readonly earliestMs: number
 }
 
-export function newCa(name: CaName): Promise<Pair> {
+export function newCa(name: CaName): Promise<CertificatePair> {
   const commonName = `muster ${name === 'ca' ? 'CA' : 'peer CA'} ${crypto.randomUUID().slice(0, 8)}`
   const life = { fromMs: Date.now() - BACKDATED_MS, toMs: Date.now() + CA_DAYS * DAY_MS }
   return issue({ curve: 'P-256', subject: ['commonName', commonName], ...life })
@@ -123,7 +123,7 @@ export class Authority {
 }
 
 /** In memory. So OpenSSL judges path lengths, name constraints and purposes, as it will on the members. */
-async function shakeHands(pair: Pair, ca: string[], isMutual: boolean): Promise<void> {
+async function shakeHands(pair: CertificatePair, ca: string[], isMutual: boolean): Promise<void> {
   const [near, far] = duplexPair()
   const server = createServer({ ...pair, ca, requestCert: isMutual, rejectUnauthorized: false })
   const accepted = Promise.withResolvers<TLSSocket>()

@@ -1,26 +1,25 @@
 /**
- * Who the first members are, by whichever way the options name: a static list, a discovery token, SRV records.
+ * Resolves the initial members from a static list, a discovery token or SRV records, depending on the options.
  *
- * Owns: the choice, and the settings that follow from the answer. Leaves to others: whether there is data already, which makes
- * all of this moot (`start/start-state.ts`).
+ * `start/start-state.ts` calls this only if the member has no data yet.
  */
 import type { Log } from '../../platform/logger.ts'
-import type { Config, InitialMember } from '../config/config.ts'
-import { type Resolver, srvCluster, srvPeers } from './srv.ts'
+import type { Config, InitialClusterMember } from '../config/config.ts'
+import { lookUpSrvCluster, lookUpSrvPeers, type Resolver } from './srv.ts'
 import { systemResolver } from './system-resolver.ts'
-import type { Registry } from './token-registry.ts'
+import type { DiscoveryRegistry } from './token-registry.ts'
 
-/** What discovery needs of the world. */
+/** The dependencies of discovery. */
 export interface DiscoveryParts {
   readonly log: Log
   readonly resolver?: Resolver
 }
 
 /**
- * Replaces `--discovery` or `--discovery-srv` by what they say; other settings come back as they are. Waits as long as members
- * are missing.
+ * Resolves `--discovery` or `--discovery-srv` into the initial cluster, and returns the other settings unchanged. Waits until all members
+ * have registered.
  *
- * @param id this member's id, computed with the URL of the token in place of the cluster's token.
+ * @param id computes this member's id, with the discovery URL in place of the cluster token.
  * @throws DiscoveryError with one sentence for the user.
  */
 export async function resolveInitialCluster(
@@ -30,8 +29,8 @@ export async function resolveInitialCluster(
 ): Promise<Config> {
   const { name, initialAdvertisePeerUrls, discovery, discoverySrv: domain, discoverySrvName: suffix } = config
   if (domain !== '') {
-    const initialCluster = await srvCluster({ domain, suffix, resolver, log }, name, initialAdvertisePeerUrls)
-    // DNS may know this member by a name where it advertises an address. All members must see one and the same text.
+    const initialCluster = await lookUpSrvCluster({ domain, suffix, resolver, log }, name, initialAdvertisePeerUrls)
+    // DNS may list this member by name although it advertises an address. All members must use the same URL text.
     const own = initialCluster.find((member) => member.name === name)?.peerUrls ?? initialAdvertisePeerUrls
     return { ...config, initialCluster, initialAdvertisePeerUrls: own }
   }
@@ -47,13 +46,13 @@ export async function resolveInitialCluster(
   }
 }
 
-/** Peer URLs of a cluster for a process that is no member of it. Waits and throws like `resolveInitialCluster`. */
+/** Resolves a cluster's peer URLs for a process that is not a member. Waits and throws like `resolveInitialCluster`. */
 export async function resolvePeers(
   config: Config,
   { log, resolver = systemResolver() }: DiscoveryParts,
 ): Promise<readonly string[]> {
   const { discovery, discoverySrv: domain, discoverySrvName: suffix } = config
-  if (domain !== '') return (await srvPeers({ domain, suffix, resolver, log })).map(({ href }) => href)
+  if (domain !== '') return (await lookUpSrvPeers({ domain, suffix, resolver, log })).map(({ href }) => href)
   if (discovery === '') return peerUrlsOf(config.initialCluster)
   const registry = await openRegistry(config)
   try {
@@ -64,11 +63,11 @@ export async function resolvePeers(
   }
 }
 
-/** Few starts need it, so its code is loaded here. */
-async function openRegistry({ discovery, discoveryProxy }: Config): Promise<Registry> {
-  return new (await import('./token-registry.ts')).Registry({ url: discovery, proxy: discoveryProxy })
+/** Imports the registry client lazily, since few starts need it. */
+async function openRegistry({ discovery, discoveryProxy }: Config): Promise<DiscoveryRegistry> {
+  return new (await import('./token-registry.ts')).DiscoveryRegistry({ url: discovery, proxy: discoveryProxy })
 }
 
-export function peerUrlsOf(members: readonly InitialMember[]): readonly string[] {
+export function peerUrlsOf(members: readonly InitialClusterMember[]): readonly string[] {
   return members.flatMap(({ peerUrls }) => peerUrls.map(({ href }) => href))
 }

@@ -1,29 +1,27 @@
 /**
- * Finding the first members of a cluster in the SRV records of a DNS domain.
- *
- * Owns: which names are asked for, and which of the records is this member. Leaves to others: asking (`Resolver`, a port).
+ * Discovers the initial members of a cluster from the SRV records of a DNS domain, and finds the record that is this member.
  */
 import type { Log } from '../../platform/logger.ts'
-import type { Endpoint, InitialMember } from '../config/config.ts'
+import type { ConfigEndpoint, InitialClusterMember } from '../config/config.ts'
 import { parseEndpoint } from '../config/urls.ts'
 import { DiscoveryError } from './errors.ts'
 
-/** One SRV record; its priority and weight say nothing here. */
-export interface SrvRecord {
-  /** Without the dot at its end. */
+/** The target of an SRV record. Priority and weight are ignored. */
+export interface SrvTarget {
+  /** Without the trailing dot. */
   readonly host: string
   readonly port: number
 }
 
-/** What is asked of DNS. Both reject when there is no answer. */
+/** The DNS lookups that discovery needs. Both reject if there is no answer. */
 export interface Resolver {
   /** @param service like `_etcd-server._tcp.example.com` */
-  srv(service: string): Promise<readonly SrvRecord[]>
+  srv(service: string): Promise<readonly SrvTarget[]>
   /** All addresses of a name, as text. */
   addresses(host: string): Promise<readonly string[]>
 }
 
-/** What is asked for. */
+/** The parameters of an SRV lookup. */
 export interface SrvOptions {
   readonly domain: string
   /** Appended to the service names with a hyphen, or empty. */
@@ -32,11 +30,11 @@ export interface SrvOptions {
   readonly log: Log
 }
 
-/** More records are a slip of somebody's hand. */
+/** More records than this are assumed to be a configuration mistake. */
 const RECORDS_MAX = 100
 
-/** The members that the records name; the first of them are those with TLS. Throws a DiscoveryError MUSTER_DISCOVERY_SRV. */
-export async function srvPeers(options: SrvOptions): Promise<readonly Endpoint[]> {
+/** Returns the peer URLs in the SRV records, TLS URLs first. Throws a DiscoveryError MUSTER_DISCOVERY_SRV. */
+export async function lookUpSrvPeers(options: SrvOptions): Promise<readonly ConfigEndpoint[]> {
   const { domain, suffix, resolver } = options
   const end = suffix === '' ? '' : `-${suffix}`
   const services = [
@@ -50,47 +48,47 @@ export async function srvPeers(options: SrvOptions): Promise<readonly Endpoint[]
   })
   if (peers.length > 0 && peers.length <= RECORDS_MAX) return peers
   const reasons = answers.map((answer, at) => {
-    const said = answer.status === 'rejected' ? String(answer.reason?.message ?? answer.reason) : 'no records'
-    return `${services[at]?.service}: ${said}`
+    const reason = answer.status === 'rejected' ? String(answer.reason?.message ?? answer.reason) : 'no records'
+    return `${services[at]?.service}: ${reason}`
   })
   if (peers.length > 0) throw srvError(`there are more than ${RECORDS_MAX} SRV records below ${domain}`)
   throw srvError(`error querying DNS SRV records (${reasons.join('; ')})`)
 }
 
 /**
- * Members and their names: this one under its own, the others as `0`, `1`, and so on until they say theirs.
+ * Returns the initial members. This member has its own name. The others are called `0`, `1` and so on until they publish their names.
  *
  * @param advertised this member's peer URLs; the record with the same address and port is this member.
  * @throws DiscoveryError MUSTER_DISCOVERY_SRV, also when this member is not among the records.
  */
-export async function srvCluster(
+export async function lookUpSrvCluster(
   options: SrvOptions,
   name: string,
-  advertised: readonly Endpoint[],
-): Promise<readonly InitialMember[]> {
-  const peers = await srvPeers(options)
-  const own = new Set((await Promise.all(advertised.map((url) => locations(options, url)))).flat())
-  const members: InitialMember[] = []
-  const mine: Endpoint[] = []
+  advertised: readonly ConfigEndpoint[],
+): Promise<readonly InitialClusterMember[]> {
+  const peers = await lookUpSrvPeers(options)
+  const own = new Set((await Promise.all(advertised.map((url) => resolveLocations(options, url)))).flat())
+  const members: InitialClusterMember[] = []
+  const ownUrls: ConfigEndpoint[] = []
   for (const peer of peers) {
-    const isOwn = (await locations(options, peer)).some((location) => own.has(location))
-    if (isOwn) mine.push(peer)
+    const isOwn = (await resolveLocations(options, peer)).some((location) => own.has(location))
+    if (isOwn) ownUrls.push(peer)
     else members.push({ name: `${members.length}`, peerUrls: [peer] })
     options.log.info({ url: peer.href, self: isOwn }, 'DNS names a member')
   }
-  if (mine.length === 0) throw srvError(`cannot find local etcd member "${name}" in SRV records`)
-  return [...members, { name, peerUrls: mine }]
+  if (ownUrls.length === 0) throw srvError(`cannot find local etcd member "${name}" in SRV records`)
+  return [...members, { name, peerUrls: ownUrls }]
 }
 
-/** Scheme, address and port of each address of a URL's host. One that cannot be resolved is nowhere, and equals only itself. */
-async function locations({ resolver, log }: SrvOptions, url: Endpoint): Promise<readonly string[]> {
-  const place = (address: string): string => `${url.protocol} ${address.toLowerCase()} ${url.port}`
+/** Returns scheme, address and port for each address of a URL's host. A host that cannot be resolved matches only its own name. */
+async function resolveLocations({ resolver, log }: SrvOptions, url: ConfigEndpoint): Promise<readonly string[]> {
+  const toLocation = (address: string): string => `${url.protocol} ${address.toLowerCase()} ${url.port}`
   try {
     const addresses = await resolver.addresses(url.host)
-    return [place(url.host), ...addresses.map(place)]
+    return [toLocation(url.host), ...addresses.map(toLocation)]
   } catch (error) {
     log.warn({ host: url.host, reason: String(error) }, 'cannot resolve the name of a member')
-    return [place(url.host)]
+    return [toLocation(url.host)]
   }
 }
 

@@ -1,7 +1,5 @@
 /**
- * DNS as the machine is set up to use it.
- *
- * Owns: which of Node's functions answers which question. Names are resolved as by any program, so that `/etc/hosts` counts.
+ * A `Resolver` that uses the machine's DNS configuration. Host names go through the system resolver, so `/etc/hosts` applies.
  */
 
 import { Resolver as DnsResolver } from 'node:dns/promises'
@@ -9,7 +7,7 @@ import { isIP } from 'node:net'
 import { dnsCache } from '../../platform/dns-cache.ts'
 import type { Resolver } from './srv.ts'
 
-/** @param servers for tests; empty: those of the machine, and names by way of the system. */
+/** @param servers DNS servers for tests. If empty, the machine's servers and the system resolver are used. */
 export function systemResolver(servers: readonly string[] = []): Resolver {
   const resolver = new DnsResolver()
   if (servers.length > 0) resolver.setServers(servers)

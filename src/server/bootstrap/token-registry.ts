@@ -1,16 +1,15 @@
 /**
- * The registry of one discovery token: a directory of keys in somebody's `/v2/keys`, read and written over HTTP.
+ * The HTTP client for the registry of a discovery token, which is a directory in another server's `/v2/keys`.
  *
- * Owns: requests, redirects, limits, and telling "try again" from "never". Leaves to others: what to do with the answers, and
- * when to try again (`token.ts`).
+ * It follows redirects, enforces limits, and separates retryable errors from permanent ones. `token.ts` interprets the results and retries.
  */
 import { Agent, type Dispatcher, ProxyAgent, request } from 'undici'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
 import { DiscoveryError } from './errors.ts'
 
-/** What one member left in the registry. */
+/** One member's registration. */
 export interface RegistryEntry {
-  /** The member's id, as it names its key. */
+  /** The member's id, which is the name of its key. */
   readonly id: string
   /** `NAME=PEERURL`, with commas between several. */
   readonly value: string
@@ -20,13 +19,13 @@ export interface RegistryEntry {
 export interface RegistryView {
   /** How many members the cluster has. */
   readonly size: number
-  /** In the order in which they came. */
+  /** In order of registration. */
   readonly entries: readonly RegistryEntry[]
-  /** Store index of the reading. */
+  /** The store index at which the registry was read. */
   readonly index: number
 }
 
-/** The registry could not be asked, or did not answer, this time. */
+/** A retryable error: the registry could not be reached, or did not respond. */
 export class RegistryUnreachable extends Error {
   override readonly name = 'RegistryUnreachable'
 }
@@ -36,34 +35,34 @@ export interface RegistryOptions {
   readonly url: string
   /** URL of an HTTP proxy, or empty. */
   readonly proxy: string
-  /** What a read or write may take. Milliseconds. */
+  /** The timeout of a read or write. */
   readonly readMsMax?: number
-  /** What a watch may take before the registry is read again. Milliseconds. */
+  /** The timeout of a watch, after which the registry is read again. */
   readonly watchMsMax?: number
 }
 
 const READ_MS_MAX = 5_000
 const WATCH_MS_MAX = 300_000
-/** Bytes of an answer; more is no registry. */
-const ANSWER_BYTES_MAX = 1024 * 1024
+/** A larger response cannot come from a registry. */
+const RESPONSE_BYTES_MAX = 1024 * 1024
 const REDIRECTS_MAX = 10
-/** Members of a cluster that is found so. More is a slip of somebody's hand: raft with so many would not work. */
+/** The largest cluster size accepted. A larger one is assumed to be a typo, since Raft would not work with so many members. */
 const SIZE_MAX = 100
 
-interface Answer {
+interface RegistryResponse {
   readonly status: number
   readonly body: Readonly<Record<string, unknown>>
   readonly index: number
 }
 
-interface NodeJson {
+interface RegistryNodeJson {
   readonly key?: string
   readonly value?: string
   readonly createdIndex?: number
-  readonly nodes?: readonly NodeJson[]
+  readonly nodes?: readonly RegistryNodeJson[]
 }
 
-export class Registry {
+export class DiscoveryRegistry {
   readonly #url: string
   readonly #agent: Dispatcher
   readonly #readMsMax: number
@@ -71,7 +70,7 @@ export class Registry {
 
   constructor({ url, proxy, readMsMax = READ_MS_MAX, watchMsMax = WATCH_MS_MAX }: RegistryOptions) {
     this.#url = url.replace(/\/+$/, '')
-    const limits = { allowH2: false, maxResponseSize: ANSWER_BYTES_MAX, connectTimeout: readMsMax }
+    const limits = { allowH2: false, maxResponseSize: RESPONSE_BYTES_MAX, connectTimeout: readMsMax }
     const isSecure = /^https:/i.test(url) || /^https:/i.test(proxy)
     const trust = { allowH2: false, ...(isSecure && verifyingOptions()) }
     this.#agent =
@@ -84,51 +83,57 @@ export class Registry {
 
   /** Reads size and entries. Throws RegistryUnreachable, or a DiscoveryError MUSTER_DISCOVERY_BAD_TOKEN. */
   async view(): Promise<RegistryView> {
-    const sized = await this.#ask('GET', '/_config/size', this.#readMsMax)
-    if (sized.status !== 200) throw badToken(errorText(sized))
-    const text = (sized.body['node'] as NodeJson | undefined)?.value ?? ''
+    const sizeResponse = await this.#request('GET', '/_config/size', this.#readMsMax)
+    if (sizeResponse.status !== 200) throw badTokenError(errorText(sizeResponse))
+    const text = (sizeResponse.body['node'] as RegistryNodeJson | undefined)?.value ?? ''
     const size = Number(text)
-    if (!/^[0-9]+$/.test(text) || size < 1 || size > SIZE_MAX) throw badToken('discovery: size key is bad')
+    if (!/^[0-9]+$/.test(text) || size < 1 || size > SIZE_MAX) throw badTokenError('discovery: size key is bad')
 
-    const listed = await this.#ask('GET', '', this.#readMsMax)
-    if (listed.status !== 200) throw badToken(errorText(listed))
-    const nodes = (listed.body['node'] as NodeJson | undefined)?.nodes ?? []
+    const listResponse = await this.#request('GET', '', this.#readMsMax)
+    if (listResponse.status !== 200) throw badTokenError(errorText(listResponse))
+    const nodes = (listResponse.body['node'] as RegistryNodeJson | undefined)?.nodes ?? []
     const entries = nodes
       .filter(({ key = '' }) => !key.endsWith('/_config'))
       .toSorted((a, b) => (a.createdIndex ?? 0) - (b.createdIndex ?? 0))
       .map(({ key = '', value = '' }) => ({ id: key.slice(key.lastIndexOf('/') + 1), value }))
-    return { size, entries, index: listed.index }
+    return { size, entries, index: listResponse.index }
   }
 
-  /** Leaves an entry. False: there is one of that id. Throws like `view`. */
+  /** Creates an entry. Returns false if the id is already registered. Throws like `view`. */
   async create(id: string, value: string): Promise<boolean> {
     const body = new URLSearchParams({ value }).toString()
-    const answer = await this.#ask('PUT', `/${id}?prevExist=false`, this.#readMsMax, body)
-    if (answer.status === 201 || answer.status === 200) return true
-    if (answer.body['errorCode'] === 105) return false
-    throw badToken(errorText(answer))
+    const response = await this.#request('PUT', `/${id}?prevExist=false`, this.#readMsMax, body)
+    if (response.status === 201 || response.status === 200) return true
+    if (response.body['errorCode'] === 105) return false
+    throw badTokenError(errorText(response))
   }
 
-  /** Resolves when something changed after `index`, or when it is time to look. Throws RegistryUnreachable. */
-  async changed(index: number): Promise<void> {
-    await this.#ask('GET', `?wait=true&recursive=true&waitIndex=${index + 1}`, this.#watchMsMax, undefined, true)
+  /** Resolves when something changes after `index`, or when the watch times out. Throws RegistryUnreachable. */
+  async waitForChange(index: number): Promise<void> {
+    await this.#request('GET', `?wait=true&recursive=true&waitIndex=${index + 1}`, this.#watchMsMax, undefined, true)
   }
 
   async close(): Promise<void> {
     await this.#agent.destroy()
   }
 
-  /** One request, with its redirects. What the server says of itself (5xx) counts as unreachable. */
-  async #ask(method: 'GET' | 'PUT', tail: string, msMax: number, body?: string, patient = false): Promise<Answer> {
-    let url = this.#url + tail
-    const signal = AbortSignal.timeout(msMax)
+  /** Sends one request and follows its redirects. A 5xx response counts as unreachable. */
+  async #request(
+    method: 'GET' | 'PUT',
+    urlSuffix: string,
+    timeoutMs: number,
+    body?: string,
+    isLongPoll = false,
+  ): Promise<RegistryResponse> {
+    let url = this.#url + urlSuffix
+    const signal = AbortSignal.timeout(timeoutMs)
     try {
       for (let hops = 0; hops <= REDIRECTS_MAX; hops++) {
         const reply = await request(url, {
           method,
           dispatcher: this.#agent,
-          headersTimeout: msMax,
-          bodyTimeout: msMax,
+          headersTimeout: timeoutMs,
+          bodyTimeout: timeoutMs,
           signal,
           ...(body === undefined ? {} : { body, headers: { 'content-type': 'application/x-www-form-urlencoded' } }),
         })
@@ -144,11 +149,11 @@ export class Registry {
       }
     } catch (error) {
       if (error instanceof RegistryUnreachable || error instanceof DiscoveryError) throw error
-      if (patient && signal.aborted) return { status: 200, body: {}, index: 0 }
-      const reason = signal.aborted ? `it did not answer within ${msMax} ms` : reasonOf(error)
+      if (isLongPoll && signal.aborted) return { status: 200, body: {}, index: 0 }
+      const reason = signal.aborted ? `it did not answer within ${timeoutMs} ms` : reasonOf(error)
       throw new RegistryUnreachable(reason, { cause: error })
     }
-    throw badToken(`it redirects more than ${REDIRECTS_MAX} times`)
+    throw badTokenError(`it redirects more than ${REDIRECTS_MAX} times`)
   }
 }
 
@@ -164,19 +169,19 @@ function parseBody(text: string): Readonly<Record<string, unknown>> {
     const body: unknown = JSON.parse(text)
     if (typeof body === 'object' && body !== null) return body as Readonly<Record<string, unknown>>
   } catch {
-    // Told below, like JSON that is no object.
+    // Reported below, like JSON that is not an object.
   }
-  throw badToken('discovery: bad discovery endpoint')
+  throw badTokenError('discovery: bad discovery endpoint')
 }
 
-/** As etcd's client writes an error: `100: Key not found (/a) [7]`. */
-function errorText({ status, body, index }: Answer): string {
+/** Formats an error as etcd's client does: `100: Key not found (/a) [7]`. */
+function errorText({ status, body, index }: RegistryResponse): string {
   const { errorCode, message, cause } = body
   if (errorCode === undefined) return `it answered ${status}`
   return `${String(errorCode)}: ${String(message)} (${String(cause ?? '')}) [${String(body['index'] ?? index)}]`
 }
 
-function badToken(reason: string): DiscoveryError {
+function badTokenError(reason: string): DiscoveryError {
   return new DiscoveryError('MUSTER_DISCOVERY_BAD_TOKEN', `failed to join discovery cluster (${reason})`)
 }
 

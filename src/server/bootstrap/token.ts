@@ -1,20 +1,19 @@
 /**
- * Finding the first members of a cluster through a discovery token.
+ * Discovers the initial members of a cluster through a discovery token: reads the registry, registers, and waits for the others.
  *
- * Owns: the order of steps (look, register, wait until all are there), trying again, and what the entries mean. Leaves to
- * others: the requests (`token-registry.ts`), what becomes of a member that comes too late (`server.ts` of the server).
+ * `token-registry.ts` sends the requests. `server/server.ts` decides what happens if the cluster is already full.
  */
 
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Log } from '../../platform/logger.ts'
-import type { InitialMember } from '../config/config.ts'
+import type { InitialClusterMember } from '../config/config.ts'
 import { parseCluster } from '../config/values.ts'
 import { DiscoveryError } from './errors.ts'
-import { type Registry, type RegistryEntry, RegistryUnreachable, type RegistryView } from './token-registry.ts'
+import { type DiscoveryRegistry, type RegistryEntry, RegistryUnreachable, type RegistryView } from './token-registry.ts'
 
 export interface JoinOptions {
-  readonly registry: Registry
-  /** As the user gave it, for sentences. */
+  readonly registry: DiscoveryRegistry
+  /** The discovery URL as the user gave it, for messages. */
   readonly url: string
   readonly log: Log
   /** Waits before the next try. Milliseconds. */
@@ -28,94 +27,101 @@ export interface Registrant {
   readonly peerUrls: readonly string[]
 }
 
-/** Waits grow from 2 s, doubling, up to this. */
+/** The retry backoff doubles from the minimum up to the maximum. */
 const BACK_OFF_MS_MIN = 2_000
 const BACK_OFF_MS_MAX = 256_000
-/** Before a look that follows one without news: there are hosts, and proxies before them, that do not let anybody wait. */
-const LOOK_MS = 1_000
+/** The delay after a poll that found nothing new. Some registries and proxies respond to a long poll immediately. */
+const POLL_INTERVAL_MS = 1_000
 
 /**
- * Registers and waits for the others, for ever if need be.
+ * Registers this member and waits for the others, without a timeout.
  *
- * @returns the members of the new cluster, this one among them.
+ * @returns the members of the new cluster, including this one.
  * @throws DiscoveryError with any code but MUSTER_DISCOVERY_SRV.
  */
-export async function joinCluster(options: JoinOptions, self: Registrant): Promise<readonly InitialMember[]> {
+export async function joinCluster(options: JoinOptions, self: Registrant): Promise<readonly InitialClusterMember[]> {
   const { registry, url } = options
-  refuseWhenFull(await persist(options, () => registry.view()), self.id)
+  throwIfFull(await withRetry(options, () => registry.view()), self.id)
   const value = self.peerUrls.map((peerUrl) => `${self.name}=${peerUrl}`).join(',')
   let tries = 0
-  const created = await persist(options, () => {
+  const created = await withRetry(options, () => {
     tries += 1
     return registry.create(self.id, value)
   })
-  // After a try without an answer the entry may be ours; before, it is of an earlier life, whose votes may count already.
-  if (!created && (tries === 1 || !(await persist(options, () => registry.view())).entries.some(isOurs))) {
+  // After a retry, an existing entry may come from our own attempt whose response was lost. On the first attempt it must come from an
+  // earlier run of this member, whose votes may already count.
+  if (!created && (tries === 1 || !(await withRetry(options, () => registry.view())).entries.some(isOurs))) {
     throw new DiscoveryError(
       'MUSTER_DISCOVERY_TAKEN',
       `member "${self.name}" has previously registered with discovery service token (${url}), and its data directory holds ` +
         'no cluster: check the data directory, or use a new token (discovery: found duplicate id)',
     )
   }
-  return untilComplete(options, self.id)
+  return waitForAllMembers(options, self.id)
 
   function isOurs(entry: RegistryEntry): boolean {
     return entry.id === self.id && entry.value === value
   }
 }
 
-/** Who the members are, or will be, for a process that is none of them. Throws like `joinCluster`. */
-export async function observeCluster(options: JoinOptions): Promise<readonly InitialMember[]> {
-  return untilComplete(options, undefined)
+/** Waits for all members and returns them without registering, for a process that is not a member. Throws like `joinCluster`. */
+export async function observeCluster(options: JoinOptions): Promise<readonly InitialClusterMember[]> {
+  return waitForAllMembers(options, undefined)
 }
 
 /** Reads, and waits for changes, until there are as many entries as the cluster has members. */
-async function untilComplete(options: JoinOptions, id: string | undefined): Promise<readonly InitialMember[]> {
+async function waitForAllMembers(
+  options: JoinOptions,
+  id: string | undefined,
+): Promise<readonly InitialClusterMember[]> {
   const { registry, log, pause = wait } = options
-  let known = -1
+  let knownCount = -1
   while (true) {
-    const view = await persist(options, () => registry.view())
-    if (id !== undefined) refuseWhenFull(view, id)
+    const view = await withRetry(options, () => registry.view())
+    if (id !== undefined) throwIfFull(view, id)
     if (view.entries.length >= view.size) return membersOf(view)
-    if (view.entries.length === known) await pause(LOOK_MS)
+    if (view.entries.length === knownCount) await pause(POLL_INTERVAL_MS)
     else {
-      known = view.entries.length
-      log.info({ found: known, wanted: view.size }, 'waiting for more members to register with the discovery token')
+      knownCount = view.entries.length
+      log.info(
+        { found: knownCount, wanted: view.size },
+        'waiting for more members to register with the discovery token',
+      )
     }
-    await persist(options, () => registry.changed(view.index))
+    await withRetry(options, () => registry.waitForChange(view.index))
   }
 }
 
-/** The first `size` entries make the cluster. */
-function refuseWhenFull(view: RegistryView, id: string): void {
+/** Only the first `size` entries form the cluster. */
+function throwIfFull(view: RegistryView, id: string): void {
   const first = view.entries.slice(0, view.size)
   if (first.length < view.size || first.some((entry) => entry.id === id)) return
   const message = 'failed to join discovery cluster (discovery: cluster is full)'
   throw new DiscoveryError('MUSTER_DISCOVERY_FULL', message, membersOf(view))
 }
 
-function membersOf({ entries, size }: RegistryView): readonly InitialMember[] {
+function membersOf({ entries, size }: RegistryView): readonly InitialClusterMember[] {
   const members = entries.slice(0, size).flatMap(({ value }) => parseEntry(value))
-  if (new Set(members.map(({ name }) => name)).size < size) throw unusable('discovery: found duplicate name')
+  if (new Set(members.map(({ name }) => name)).size < size) throw unusableTokenError('discovery: found duplicate name')
   return members
 }
 
-function parseEntry(value: string): readonly InitialMember[] {
+function parseEntry(value: string): readonly InitialClusterMember[] {
   try {
     return parseCluster(value)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    throw unusable(`discovery: invalid URL: ${error.message}`)
+    throw unusableTokenError(`discovery: invalid URL: ${error.message}`)
   }
 }
 
-function unusable(reason: string): DiscoveryError {
+function unusableTokenError(reason: string): DiscoveryError {
   const message = `failed to join discovery cluster (${reason}): do not use the token again, make a new one`
   return new DiscoveryError('MUSTER_DISCOVERY_BAD_TOKEN', message)
 }
 
-/** Tries until the registry answers; each time it waits twice as long. */
-async function persist<T>(options: JoinOptions, attempt: () => Promise<T>): Promise<T> {
+/** Retries with exponential backoff until the registry responds. */
+async function withRetry<T>(options: JoinOptions, attempt: () => Promise<T>): Promise<T> {
   const { log, url, pause = wait } = options
   for (let waitMs = BACK_OFF_MS_MIN; ; waitMs = Math.min(2 * waitMs, BACK_OFF_MS_MAX)) {
     try {

@@ -1,7 +1,7 @@
 /**
- * A member's catalog as its DNS server sees it.
+ * The member's catalog, filtered for its DNS server.
  *
- * Owns: that DNS, which has no login, tells only what guests may read. Rights are looked at anew whenever they change.
+ * DNS clients cannot log in, so they see only what the guest role may read. Permissions are checked again whenever they change.
  */
 import type { ServiceSource } from '../../agents/dns/dns-store.ts'
 import { guestMayAccess } from '../../auth/access.ts'
@@ -28,10 +28,10 @@ export class GuestServices implements ServiceSource {
     this.#catalog = catalog
     this.#store = store
     this.#records = new AuthRecords(() => store.auth)
-    let seenReshapes = catalog.reshapes
+    let seenStructureVersion = catalog.structureVersion
     const changed = (names?: ReadonlySet<string>): void => {
-      const isStructural = names === undefined || catalog.reshapes !== seenReshapes
-      seenReshapes = catalog.reshapes
+      const isStructural = names === undefined || catalog.structureVersion !== seenStructureVersion
+      seenStructureVersion = catalog.structureVersion
       this.#isBuilt = true
       onChange(isStructural, names)
     }
@@ -48,7 +48,7 @@ export class GuestServices implements ServiceSource {
   }
 
   instances(name: string, budget?: ReadBudget): readonly ServiceInstance[] {
-    const hasRecords = this.#may(`/${name}/${META_NAME}`)
+    const hasRecords = this.#mayRead(`/${name}/${META_NAME}`)
     const entries = this.#mayList(name) ? (this.#catalog.service(name)?.instances ?? []) : []
     return entries
       .filter(({ value, record }) => budget?.take(value, record) !== false)
@@ -57,12 +57,12 @@ export class GuestServices implements ServiceSource {
       .sort((one, other) => one.priority - other.priority)
   }
 
-  /** A guest who may read the directory of all services may list all below it. */
+  /** If guests may read the parent directory of all services, they may list every service. */
   #mayList(name: string): boolean {
-    return ['', '/', `/${name}`, `/${name}/`].some((path) => this.#may(path))
+    return ['', '/', `/${name}`, `/${name}/`].some((path) => this.#mayRead(path))
   }
 
-  #may(below: string): boolean {
+  #mayRead(below: string): boolean {
     const key = this.#catalog.directory + below
     return !this.#store.auth.enabled || guestMayAccess(this.#records, { key, write: false, recursive: true })
   }

@@ -1,7 +1,7 @@
 /**
- * The records below `/skydns`, as a member's DNS server sees them.
+ * The records below `/skydns`, filtered for the member's DNS server to what the guest role may read.
  *
- * Owns: that it shows only what guests may read. It reads the tree at each question, since a copy could be as large as the store.
+ * Every query reads the tree, since a copy could be as large as the store.
  */
 import type { DirectoryReader, SkydnsSource } from '../../agents/dns/dns-store.ts'
 import type { ByName, SkyFolder } from '../../agents/dns/skydns.ts'
@@ -14,7 +14,7 @@ import type { Node } from '../../store/tree/node.ts'
 
 export class GuestSkydns implements SkydnsSource {
   readonly done = Promise.resolve()
-  /** That of the services is the store's already. */
+  /** Unused, because `GuestServices.index` already reports the store index. */
   readonly index = 0
   readonly hidden: DirectoryReader = { read: (path) => this.#entryAt(path), refresh: () => {} }
   readonly ancestors = this.hidden
@@ -39,15 +39,16 @@ export class GuestSkydns implements SkydnsSource {
   }
 
   #entryAt(key: string): SkyFolder | string | undefined {
-    const isOpen = !this.#store.auth.enabled || guestMayAccess(this.#records, { key, write: false, recursive: true })
-    const node = isOpen ? this.#store.tree.find(key) : undefined
+    const isReadable =
+      !this.#store.auth.enabled || guestMayAccess(this.#records, { key, write: false, recursive: true })
+    const node = isReadable ? this.#store.tree.find(key) : undefined
     return node?.dir === true ? folderOf(node) : node?.value
   }
 }
 
-/** Like a listing, it leaves hidden names out. */
+/** Omits hidden names, as a directory listing does. */
 function folderOf(directory: Node | undefined): SkyFolder {
-  const part = <T>(names: () => Iterable<string>, entryOf: (node: Node) => T | undefined): ByName<T> => {
+  const lookupOf = <T>(names: () => Iterable<string>, entryOf: (node: Node) => T | undefined): ByName<T> => {
     const get = (name: string): T | undefined => {
       const node = isHiddenName(name) ? undefined : directory?.children?.get(name)
       return node && entryOf(node)
@@ -55,11 +56,11 @@ function folderOf(directory: Node | undefined): SkyFolder {
     return { get, keys: names }
   }
   return {
-    folders: part(
+    folders: lookupOf(
       () => directory?.children?.directories ?? [],
       (node) => (node.dir ? folderOf(node) : undefined),
     ),
-    values: part(
+    values: lookupOf(
       () => directory?.children?.keys() ?? [],
       (node) => node.value,
     ),

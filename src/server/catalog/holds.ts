@@ -1,8 +1,9 @@
 /**
- * What a leader writes to keep instances listed that have stopped renewing, and to let them go again.
+ * The leader's writes that hold and release instances. A hold keeps an instance listed after it has stopped renewing.
  *
- * A hold is one ordinary transaction. It lengthens the TTLs of an instance's keys once, and writes a mark beside its record. So plain expiry
- * ends it, whoever leads by then, and a renewal puts the usual TTL back. Each write names the index that was seen, and loses to a renewal.
+ * A hold is one ordinary transaction. It extends the TTLs of the instance's keys once, and writes a marker key beside its record. Normal
+ * expiry therefore ends it, even after a leader change, and a renewal restores the usual TTL. Each write is conditional on the index that
+ * was read, so a concurrent renewal wins.
  */
 
 import pMap from 'p-map'
@@ -10,46 +11,47 @@ import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Command, KeyCommand, Ttl } from '../../store/commands/command.ts'
 import type { Node } from '../../store/tree/node.ts'
-import type { SilentInstance } from './renewals.ts'
+import type { LapsedInstance } from './renewals.ts'
 
-/** Writes that wait at a time. */
+/** The maximum number of concurrent writes. */
 const WRITES_MAX = 512
-/** A mark outlives its address, or the instance could be held a second time. */
+/** A marker key must outlive its address key, or the instance could be held a second time. */
 const MARK_EXTRA_MS = 60_000
 
 export interface HoldParts {
   readonly replica: Pick<Replica, 'write' | 'clockNowMs' | 'roleView' | 'store' | 'alarms'>
   readonly clock: Pick<Clock, 'wallMs'>
-  /** 0: nothing is held. */
+  /** The duration of a hold. 0 disables holds. */
   readonly holdMs: number
 }
 
 interface HoldChanges {
-  readonly hold: readonly SilentInstance[]
-  readonly release: readonly SilentInstance[]
-  readonly spentMarks: readonly Node[]
+  readonly hold: readonly LapsedInstance[]
+  readonly release: readonly LapsedInstance[]
+  readonly obsoleteMarks: readonly Node[]
 }
 
-/** What fails is found again by the next look. */
+/** Failed writes are not retried here. The next scan finds those instances again. */
 export async function writeHolds(parts: HoldParts, changes: HoldChanges): Promise<void> {
   const { replica } = parts
   const write = async (command: Command): Promise<void> => {
     if (replica.roleView.role !== 'leader') return
     const by = { timeMs: parts.clock.wallMs(), author: '' }
-    // A full store takes marks too: there is at most one for each instance.
+    // Marker keys are written even if the store is full, since there is at most one for each instance.
     await new Promise((done) => replica.write({ ...command, by }, done, true))
   }
   await pMap(commandsFor(parts, changes), write, { concurrency: WRITES_MAX })
 }
 
-function* commandsFor(parts: HoldParts, { hold, release, spentMarks }: HoldChanges): Generator<Command, void, void> {
-  for (const keys of hold.toSorted((a, b) => a.address.deadlineMs - b.address.deadlineMs)) yield holdOf(parts, keys)
-  for (const keys of release) yield releaseOf(keys)
-  for (const { key, modifiedIndex } of spentMarks)
+function* commandsFor(parts: HoldParts, { hold, release, obsoleteMarks }: HoldChanges): Generator<Command, void, void> {
+  for (const keys of hold.toSorted((a, b) => a.address.deadlineMs - b.address.deadlineMs))
+    yield holdCommand(parts, keys)
+  for (const keys of release) yield releaseCommand(keys)
+  for (const { key, modifiedIndex } of obsoleteMarks)
     yield { kind: 'compareAndDelete', path: key, prevIndex: modifiedIndex, prevValue: '' }
 }
 
-function holdOf({ replica, clock, holdMs }: HoldParts, instance: SilentInstance): Command {
+function holdCommand({ replica, clock, holdMs }: HoldParts, instance: LapsedInstance): Command {
   const { address, markPath } = instance
   const ttlOf = (ms: number): Ttl => ({ ms, expirationMs: Math.round(clock.wallMs()) + ms })
   const ttl = ttlOf(Math.round(address.deadlineMs - replica.clockNowMs()) + holdMs)
@@ -68,8 +70,8 @@ function holdOf({ replica, clock, holdMs }: HoldParts, instance: SilentInstance)
   return { kind: 'transaction', conditions: [], changes, note: '' }
 }
 
-/** With plain deletes, since many watchers of the v2 API know no other removal beside an expiry. */
-function releaseOf(instance: SilentInstance): Command {
+/** Uses plain deletes, since many v2 API watchers recognize only `delete` and `expire` as removals. */
+function releaseCommand(instance: LapsedInstance): Command {
   const keys = expiringKeysOf(instance).toReversed()
   return {
     kind: 'transaction',
@@ -85,6 +87,6 @@ function releaseOf(instance: SilentInstance): Command {
   }
 }
 
-function expiringKeysOf({ address, record }: SilentInstance): readonly Node[] {
+function expiringKeysOf({ address, record }: LapsedInstance): readonly Node[] {
   return record === undefined || record.dir || record.deadlineMs === 0 ? [address] : [record, address]
 }

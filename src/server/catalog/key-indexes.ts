@@ -1,8 +1,7 @@
 /**
- * An index for each key and prefix that clients of Consul's key-value API ask for.
+ * Tracks the last-change index of each key and prefix that is queried through Consul's key-value API, and wakes blocking queries.
  *
- * Owns: following the store, waking those who listen, and how many ranges are remembered. Leaves to others: the first index of a range
- * (`last-change.ts`). It holds no keys or values: answers are read from the tree.
+ * `last-change.ts` computes the initial index of a range. No keys or values are stored here. Responses are read from the tree.
  */
 import type { KeyRange } from '../../http/consul/key-range.ts'
 import type { KeyIndexesPort } from '../../http/consul/ports.ts'
@@ -12,13 +11,16 @@ import { ownString } from '../../store/tree/path.ts'
 import { isChange, lastChangeOf } from './last-change.ts'
 import { RangeTable } from './range-table.ts'
 
-/** For ranges that nobody waits for. Beyond it, the one that was asked for longest ago is forgotten. `--max-watchers` bounds the others. */
+/**
+ * The memory limit for ranges without listeners. Above it, the least recently queried range is evicted. `--max-watchers` bounds the ranges
+ * with listeners.
+ */
 const IDLE_BYTES_MAX = 4 * 1024 * 1024
-/** What a range takes beside its path, roughly. */
+/** The approximate size of a range, excluding its path. */
 const RANGE_BYTES = 300
 
-interface Followed extends KeyRange {
-  /** Undefined: it has to be looked up. */
+interface TrackedRange extends KeyRange {
+  /** Undefined until it has been computed. */
   index: number | undefined
   readonly listeners: Set<() => void>
 }
@@ -26,18 +28,21 @@ interface Followed extends KeyRange {
 export class KeyIndexes implements KeyIndexesPort {
   readonly #store: StateMachine
   readonly #idleBytesMax: number
-  readonly #table = new RangeTable<Followed>()
-  /** Those without a listener, oldest first. */
-  readonly #idle = new Set<Followed>()
+  readonly #table = new RangeTable<TrackedRange>()
+  /** The ranges without a listener, oldest first. */
+  readonly #idle = new Set<TrackedRange>()
   #idleBytes = 0
   readonly #listeners = new Set<() => void>()
-  /** Listeners are called in a later turn of the loop, so that a write never waits for them. */
+  /** Listeners are called in a later event loop iteration, so that a write never waits for them. */
   readonly #toWake = new Set<ReadonlySet<() => void>>()
-  /** The last index of each directory that has changed in this turn. One entry can remove the same directory thousands of times. */
+  /**
+   * The last index of each directory that changed in this event loop iteration. One log entry can remove the same directory thousands of
+   * times.
+   */
   readonly #changedDirectories = new Map<string, number>()
 
   readonly #observer: StoreObserver = {
-    onEvent: (event) => this.#happened(event),
+    onEvent: (event) => this.#onEvent(event),
     onAuthChanged: () => this.#wakeSoon(this.#listeners),
     onSnapshotInstalled: () => {
       this.#changedDirectories.clear()
@@ -53,61 +58,61 @@ export class KeyIndexes implements KeyIndexesPort {
 
   indexOf(range: KeyRange): number {
     this.#store.observers.add(this.#observer)
-    const followed = this.#take(range)
-    followed.index ??= lastChangeOf(this.#store, range)
-    this.#release(followed)
-    return followed.index
+    const tracked = this.#acquire(range)
+    tracked.index ??= lastChangeOf(this.#store, range)
+    this.#release(tracked)
+    return tracked.index
   }
 
   listen(ranges: readonly KeyRange[], listener: () => void): () => void {
     this.#store.observers.add(this.#observer)
     this.#listeners.add(listener)
-    const taken = ranges.map((range) => this.#take(range))
-    for (const { listeners } of taken) listeners.add(listener)
+    const acquired = ranges.map((range) => this.#acquire(range))
+    for (const { listeners } of acquired) listeners.add(listener)
     return () => {
       this.#listeners.delete(listener)
-      for (const followed of taken) if (followed.listeners.delete(listener)) this.#release(followed)
+      for (const tracked of acquired) if (tracked.listeners.delete(listener)) this.#release(tracked)
     }
   }
 
-  /** It is not forgotten until it is released. */
-  #take(range: KeyRange): Followed {
-    this.#followDirectories()
-    let followed = this.#table.find(range)
-    if (followed === undefined) {
-      followed = { path: ownString(range.path), isPrefix: range.isPrefix, index: undefined, listeners: new Set() }
-      this.#table.add(followed)
+  /** Finds or creates a range, and protects it from eviction until it is released. */
+  #acquire(range: KeyRange): TrackedRange {
+    this.#applyDirectoryChanges()
+    let tracked = this.#table.find(range)
+    if (tracked === undefined) {
+      tracked = { path: ownString(range.path), isPrefix: range.isPrefix, index: undefined, listeners: new Set() }
+      this.#table.add(tracked)
     }
-    if (this.#idle.delete(followed)) this.#idleBytes -= bytesOf(followed)
-    return followed
+    if (this.#idle.delete(tracked)) this.#idleBytes -= bytesOf(tracked)
+    return tracked
   }
 
-  #release(followed: Followed): void {
-    if (followed.listeners.size > 0) return
-    this.#idle.add(followed)
-    this.#idleBytes += bytesOf(followed)
+  #release(tracked: TrackedRange): void {
+    if (tracked.listeners.size > 0) return
+    this.#idle.add(tracked)
+    this.#idleBytes += bytesOf(tracked)
     for (const oldest of this.#idle) {
       if (this.#idleBytes <= this.#idleBytesMax) return
-      this.#table.delete(this.#take(oldest))
+      this.#table.delete(this.#acquire(oldest))
     }
   }
 
-  #happened(event: Event): void {
+  #onEvent(event: Event): void {
     if (!isChange(event)) return
     const { key, dir } = event.node
-    for (const range of this.#table.covering(key)) this.#changed(range, event.index)
+    for (const range of this.#table.covering(key)) this.#markChanged(range, event.index)
     if (!dir) return
-    if (this.#changedDirectories.size === 0) queueMicrotask(() => this.#followDirectories())
+    if (this.#changedDirectories.size === 0) queueMicrotask(() => this.#applyDirectoryChanges())
     this.#changedDirectories.set(key, event.index)
   }
 
-  #followDirectories(): void {
+  #applyDirectoryChanges(): void {
     for (const [key, index] of this.#changedDirectories)
-      for (const range of this.#table.below(key)) this.#changed(range, index)
+      for (const range of this.#table.below(key)) this.#markChanged(range, index)
     this.#changedDirectories.clear()
   }
 
-  #changed(range: Followed, index: number): void {
+  #markChanged(range: TrackedRange, index: number): void {
     range.index = Math.max(range.index ?? 0, index)
     this.#wakeSoon(range.listeners)
   }
@@ -119,7 +124,7 @@ export class KeyIndexes implements KeyIndexesPort {
   }
 
   #wake(): void {
-    // One that listens to many ranges is called once.
+    // A listener on several ranges is called only once.
     const listeners = new Set([...this.#toWake].flatMap((each) => [...each]))
     this.#toWake.clear()
     for (const listener of listeners) listener()

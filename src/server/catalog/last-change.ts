@@ -1,7 +1,8 @@
 /**
- * When a range of keys changed last, for a member that has not been following it. Pure.
+ * Estimates the index at which a range of keys last changed, for a range that the member has not been tracking. Pure.
  *
- * The result may be too late, which costs a client one needless answer. It is never too early, which would leave a client waiting with old values.
+ * The result may be too high, which costs a client one needless response. It is never too low, which would leave a client waiting with old
+ * values.
  */
 import { covers, type KeyRange, nodeAt, subtreeOf, topLevelNodes } from '../../http/consul/key-range.ts'
 import { levelRaisedAt } from '../../store/commands/feature-level.ts'
@@ -9,16 +10,19 @@ import { type Event, isRemoval } from '../../store/events/event.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import { parentPath, ROOT } from '../../store/tree/path.ts'
 
-/** A larger range is judged by the history alone. */
+/** For a range with more nodes, only the history is used. */
 const VISITED_MAX = 10_000
 const UNKNOWN = Number.POSITIVE_INFINITY
 
-/** False for a new directory, and for a key that is written again as it was. */
+/** False for a new directory, and for a key that is rewritten with the same value. */
 export function isChange(event: Event): boolean {
   return isRemoval(event) || event.prevNode?.value !== event.node.value
 }
 
-/** The history in memory is exact but short. The tree reaches further back, but renewals and removed neighbours move its indexes too. */
+/**
+ * Combines two sources. The in-memory history is exact but short. The tree reaches further back, but renewals and removed siblings also
+ * raise its indexes.
+ */
 export function lastChangeOf(store: StateMachine, range: KeyRange): number {
   const { history } = store
   const latest = latestInTree(store, range)
@@ -32,8 +36,8 @@ export function lastChangeOf(store: StateMachine, range: KeyRange): number {
 }
 
 function latestInTree({ tree, members }: StateMachine, range: KeyRange): number {
-  // Before the level was raised, a directory did not note that something was removed from it.
-  let latest = Math.max(levelRaisedAt(tree), afterLastRestore(members), lastRemovalAround(tree, range))
+  // Before the feature level was raised, directories did not record removals.
+  let latest = Math.max(levelRaisedAt(tree), afterLastRestore(members), lastRemovalNear(tree, range))
   let visited = 0
   for (const top of topLevelNodes(tree, range)) {
     for (const { modifiedIndex } of subtreeOf(top, range)) {
@@ -46,8 +50,8 @@ function latestInTree({ tree, members }: StateMachine, range: KeyRange): number 
 }
 
 /**
- * A restore takes keys back to older values with their older indexes, and makes the store index jump. Its members have no names until they
- * run, so each name was written after that jump.
+ * Returns an index that is later than the last restore. A restore brings back older values with their older indexes, and makes the store
+ * index jump. Restored members publish their names only once they run, so every name was written after that jump.
  */
 function afterLastRestore(members: StateMachine['members']): number {
   return Math.min(
@@ -56,8 +60,8 @@ function afterLastRestore(members: StateMachine['members']): number {
   )
 }
 
-/** What is gone has left its mark on the nearest node that is still there. The root keeps no such mark. */
-function lastRemovalAround(tree: StateMachine['tree'], { path, isPrefix }: KeyRange): number {
+/** A removal updates the modified index of the nearest remaining ancestor, except for the root. */
+function lastRemovalNear(tree: StateMachine['tree'], { path, isPrefix }: KeyRange): number {
   let nearest = UNKNOWN
   let node = nodeAt(tree, ROOT)
   for (const name of (isPrefix ? parentPath(path) : path).slice(1).split('/')) {

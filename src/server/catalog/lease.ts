@@ -1,105 +1,108 @@
 /**
- * The TTL of one address, as a member sees it from one look to the next.
+ * Tracks the TTL of one address key across scans: whether its renewal is late or overdue, and whether the key may be a lock.
  *
- * Owns: when it is late and when overdue, and whether it is a lock. A renewal makes no event, and a key does not say how often it is renewed.
- * So this learns from how its deadline moves. All times are on the replicated clock.
+ * A renewal emits no event, and a key does not record its renewal interval, so the interval is inferred from how the deadline moves. All
+ * times are on the replicated clock.
  */
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { EventHistory } from '../../store/events/history.ts'
 import type { Node } from '../../store/tree/node.ts'
 
-/** An instance is overdue after so many of its intervals without a renewal. */
+/** An instance is overdue after this many renewal intervals without a renewal. */
 const INTERVALS_MAX = 1.5
-/** It is late after this part of that time. */
-const LATE_PART = 3 / 4
-/** muster's agents renew at least so often in a TTL. */
+/** An instance is late after this fraction of the time until it is overdue. */
+const LATE_FRACTION = 3 / 4
+/** muster's agents renew at least this many times per TTL. */
 const RENEWALS_PER_TTL = 3
-/** Where the interval is not known yet, an instance is overdue for this last part of its TTL. */
-const UNKNOWN_PART = 1 / 6
+/** While the renewal interval is unknown, an instance is overdue during this last fraction of its TTL. */
+const DEFAULT_MARGIN_FRACTION = 1 / 6
 
 export class Lease {
-  /** Its record is from one of muster's agents. */
-  readonly isOfAgent: boolean
+  /** The instance's record was written by one of muster's agents. */
+  readonly isFromAgent: boolean
   ttlMs: number
-  /** When the key expires, a hold included. */
+  /** When the key expires, including any hold. */
   deadlineMs = 0
-  /** When it would without the hold. 0: it was held before this member first looked. */
+  /** When the key would expire without the hold. 0 if it was already held at this member's first scan. */
   ownDeadlineMs = 0
   isHeld = false
-  /** This member has seen it held, now or earlier. */
+  /** This member has seen the instance held, now or earlier. */
   wasHeld = false
-  /** The number of the last look that found it. */
-  look = 0
-  /** It is overdue with less left. */
+  /** The number of the last scan that found the key. */
+  lastScan = 0
+  /** The instance is overdue when less than this remains of its TTL. */
   marginMs: number
-  /** `record`: it has one. Otherwise how its key was made, if this member knows. */
+  /** `record` if the instance has a record. Otherwise the action that created its key, if known. */
   #origin: 'record' | 'set' | 'create' | undefined
   #createdIndex = 0
-  /** The last look noted it, so a new deadline shows its TTL and interval. */
-  #isFollowed = false
+  /** The previous scan saw the key, so a new deadline reveals its TTL and renewal interval. */
+  #wasSeenLastScan = false
 
-  constructor(instance: ServiceInstance, hasRecord: boolean, leftMs: number) {
-    // In a record of somebody else, `ttl` may be that of DNS.
-    this.isOfAgent = instance.ttl > 0 && instance.since !== ''
-    this.ttlMs = this.isOfAgent ? instance.ttl * 1000 : leftMs
-    this.marginMs = this.isOfAgent ? marginOf(this.ttlMs, 0) : this.ttlMs * UNKNOWN_PART
-    this.#origin = hasRecord || this.isOfAgent ? 'record' : undefined
+  constructor(instance: ServiceInstance, hasRecord: boolean, remainingMs: number) {
+    // In a record written by another tool, `ttl` may be the DNS TTL.
+    this.isFromAgent = instance.ttl > 0 && instance.since !== ''
+    this.ttlMs = this.isFromAgent ? instance.ttl * 1000 : remainingMs
+    this.marginMs = this.isFromAgent ? marginOf(this.ttlMs, 0) : this.ttlMs * DEFAULT_MARGIN_FRACTION
+    this.#origin = hasRecord || this.isFromAgent ? 'record' : undefined
   }
 
-  /** In doubt it is one: a held lock stops its waiters, while an address that is not held just expires as it would in etcd. */
+  /** True when in doubt. Holding a lock blocks its waiters, while an address that is not held just expires as it would in etcd. */
   get mayBeLock(): boolean {
     return this.#origin === 'create' || this.#origin === undefined
   }
 
-  /** An address that was written again while nobody looked may have another TTL. */
-  isFor({ createdIndex }: Node): boolean {
-    return this.#isFollowed || createdIndex === this.#createdIndex
+  /** Whether this lease still describes the node. A key that was rewritten while scans were skipped may have another TTL. */
+  matches({ createdIndex }: Node): boolean {
+    return this.#wasSeenLastScan || createdIndex === this.#createdIndex
   }
 
-  /** Unseen renewals have moved it to `deadlineMs` or later. TTL and interval cannot be learnt from its next deadline. */
+  /**
+   * Records that unobserved renewals have moved the deadline to `deadlineMs` or later. TTL and interval cannot be inferred from the next
+   * deadline.
+   */
   skipTo(deadlineMs: number): void {
     this.ownDeadlineMs = Math.max(this.ownDeadlineMs, deadlineMs)
-    this.#isFollowed = false
+    this.#wasSeenLastScan = false
   }
 
   isLate(clockMs: number): boolean {
-    return this.deadlineMs - clockMs < this.ttlMs - LATE_PART * (this.ttlMs - this.marginMs)
+    return this.deadlineMs - clockMs < this.ttlMs - LATE_FRACTION * (this.ttlMs - this.marginMs)
   }
 
   isOverdue(clockMs: number): boolean {
     return this.deadlineMs - clockMs < this.marginMs
   }
 
-  note({ deadlineMs, createdIndex }: Node, isHeld: boolean, clockMs: number, history: EventHistory): void {
-    if (this.#isFollowed && deadlineMs !== this.deadlineMs && !isHeld) {
+  update({ deadlineMs, createdIndex }: Node, isHeld: boolean, clockMs: number, history: EventHistory): void {
+    if (this.#wasSeenLastScan && deadlineMs !== this.deadlineMs && !isHeld) {
       this.ttlMs = deadlineMs - clockMs
       const intervalMs = deadlineMs - this.deadlineMs
-      // A hold or an expiry in between says nothing about the interval.
+      // The interval cannot be measured across a hold or an expiry.
       const isRegular = !this.isHeld && intervalMs > 0 && intervalMs < this.ttlMs
       this.marginMs = isRegular ? marginOf(this.ttlMs, intervalMs) : Math.min(this.marginMs, marginOf(this.ttlMs, 0))
     }
     this.deadlineMs = deadlineMs
-    this.#isFollowed = true
+    this.#wasSeenLastScan = true
     this.isHeld = isHeld
     if (isHeld) this.wasHeld = true
     else this.ownDeadlineMs = deadlineMs
-    if (this.#origin !== 'record' && createdIndex !== this.#createdIndex) this.#noteOrigin(createdIndex, history)
+    if (this.#origin !== 'record' && createdIndex !== this.#createdIndex) this.#detectOrigin(createdIndex, history)
     this.#createdIndex = createdIndex
   }
 
-  /** Only the event tells whether a key was made with `prevExist=false`. */
-  #noteOrigin(createdIndex: number, history: EventHistory): void {
+  /** Only the event shows whether a key was created with `prevExist=false`. */
+  #detectOrigin(createdIndex: number, history: EventHistory): void {
     const event = history.at(history.positionOf(createdIndex))
     if (event?.index === createdIndex && event.prevNode === undefined) {
       this.#origin = event.action === 'create' ? 'create' : 'set'
     } else if (createdIndex >= history.memoryFrom || this.#createdIndex !== 0) {
-      // It was written again without a condition, which the owner of a lock has no reason to do.
+      // The key was rewritten unconditionally, which the owner of a lock has no reason to do.
       this.#origin ??= 'set'
     }
   }
 }
 
-/** Who renews late in its TTL is overdue halfway from there to the end. */
+/** For an instance that renews late in its TTL, the margin is half of the TTL that remains at its usual renewal. */
 function marginOf(ttlMs: number, seenIntervalMs: number): number {
   const intervalMs = Math.max(seenIntervalMs, ttlMs / RENEWALS_PER_TTL)
   return Math.max(ttlMs - INTERVALS_MAX * intervalMs, (ttlMs - intervalMs) / 2)

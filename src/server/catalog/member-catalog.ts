@@ -1,86 +1,88 @@
 /**
- * The registered services of a member, kept once for Consul's API, DNS and metrics.
+ * The member's catalog of registered services, shared by Consul's API, DNS and metrics.
  *
- * Owns: building it when somebody asks and dropping it when nobody does, following the store, the index of each service. Leaves to others:
- * what keys mean (`service-keys.ts`), one service (`service-entry.ts`), who may see what (each reader).
+ * The catalog is built on the first query, follows the store, and is dropped when idle. Each reader checks permissions itself.
  *
- * Applying an entry only notes what it has touched. The keys are read in a later turn of the loop, a slice at a time.
+ * Applying a log entry only marks instances as dirty. Their keys are read in a later event loop iteration, in time slices.
  */
 import { META_NAME } from '../../catalog/layouts/services.ts'
 import type { CatalogListener, CatalogPort } from '../../http/consul/ports.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { StateMachine, StoreObserver } from '../../store/state-machine.ts'
 import type { Node } from '../../store/tree/node.ts'
-import { type Room, ServiceEntry } from './service-entry.ts'
+import { type CatalogBudget, ServiceEntry } from './service-entry.ts'
 import {
-  concernOf,
-  heartbeatOf,
+  heartbeatTargetOf,
   idsIn,
   type LastChanges,
   lastChangesIn,
   SERVICES,
   servicesBelow,
+  targetOf,
 } from './service-keys.ts'
 
-/** How long the catalog holds the loop at a time. Milliseconds. */
+/** The longest the catalog blocks the event loop at a time. */
 const SLICE_MS = 2
-/** It is dropped when nobody has asked or listened for so long, or twice that. Milliseconds. */
+/** The catalog is dropped after one to two such periods without queries or listeners. */
 const IDLE_MS = 10 * 60_000
 
-/** A second copy of a value is not worth avoiding up to this length. */
+/** Values up to this length are not worth deduplicating. */
 const COPIED_CHARS_MAX = 32
 
-/** What has to be read again of one service. Bounded by the keys that the store has, or had a moment ago. */
-interface Touched {
+/** The parts of one service that must be read again. Bounded by the keys that the store has, or had a moment ago. */
+interface DirtyService {
   readonly ids: Set<string>
-  /** All of it. */
+  /** The whole service must be read again. */
   isWhole: boolean
-  /** Of the last event. */
+  /** The index of the last event. */
   index: number
   /**
-   * There was more than one event. Even if they cancel out, a client may have seen the state between them at another member, and must not
-   * be left waiting with that.
+   * There was more than one event. Even if they cancel out, a client may have seen the state between them on another member, and must not
+   * be left waiting with that state.
    */
   isRepeated: boolean
 }
 
 export class MemberCatalog implements CatalogPort {
   readonly directory = SERVICES
-  /** How often a service may have come or gone. */
-  reshapes = 0
+  /** Incremented whenever a service may have been added or removed. */
+  structureVersion = 0
   readonly #store: StateMachine
-  readonly #wholeRoom: Readonly<Room>
-  #room: Room
+  readonly #initialBudget: Readonly<CatalogBudget>
+  #budget: CatalogBudget
   readonly #services = new Map<string, ServiceEntry>()
-  readonly #touched = new Map<string, Touched>()
-  /** Each touches many services, a step at a time. It belongs to an entry of `#touched`, and ends before that is published. */
+  readonly #dirty = new Map<string, DirtyService>()
+  /**
+   * Generators that mark many services dirty, one step at a time. Each belongs to an entry of `#dirty`, and finishes before that entry is
+   * published.
+   */
   readonly #sweeps: Generator<void, void, void>[] = []
   readonly #listeners = new Set<CatalogListener>()
-  /** Since the listeners were told. Undefined: anything. */
+  /** The services changed since the listeners were last notified. Undefined if anything may have changed. */
   #changed: Set<string> | undefined = new Set()
-  /** While the whole tree is read. */
-  #past: LastChanges | undefined
-  #work: PromiseWithResolvers<void> | undefined
+  /** Set while the whole tree is being read. */
+  #lastChanges: LastChanges | undefined
+  #refresh: PromiseWithResolvers<void> | undefined
   #index = 0
-  /** Of services that do not exist. */
+  /** The index reported for services that do not exist. */
   #missingIndex = 0
   #version = 0
   #idleTimer: NodeJS.Timeout | undefined
-  #wasAsked = false
+  #wasQueried = false
 
   readonly #observer: StoreObserver = {
-    onEvent: (event, removed) => this.#happened(event, removed),
+    onEvent: (event, removed) => this.#onEvent(event, removed),
     onAuthChanged: () => {
       this.#changed = undefined
-      this.#workSoon()
+      this.#scheduleRefresh()
     },
     onSnapshotInstalled: () => this.#readAll(),
   }
 
-  constructor(store: StateMachine, room: Readonly<Room>) {
+  constructor(store: StateMachine, budget: Readonly<CatalogBudget>) {
     this.#store = store
-    this.#wholeRoom = room
-    this.#room = { ...room }
+    this.#initialBudget = budget
+    this.#budget = { ...budget }
   }
 
   get index(): number {
@@ -92,17 +94,17 @@ export class MemberCatalog implements CatalogPort {
   }
 
   sync(): Promise<void> {
-    this.#wasAsked = true
+    this.#wasQueried = true
     if (this.#idleTimer === undefined) {
       this.#idleTimer = setInterval(() => this.#dropIfIdle(), IDLE_MS).unref()
       this.#store.observers.add(this.#observer)
       this.#readAll()
     }
-    return this.#work?.promise ?? Promise.resolve()
+    return this.#refresh?.promise ?? Promise.resolve()
   }
 
   onIncomplete(view: 'tags' | 'consul'): void {
-    this.#wholeRoom.onIncomplete(view)
+    this.#initialBudget.onIncomplete(view)
   }
 
   indexOf(name: string): number {
@@ -113,12 +115,12 @@ export class MemberCatalog implements CatalogPort {
     return this.#services.get(name)
   }
 
-  /** A name with a slash is a directory deeper, and what only stands between is no service. */
+  /** A service name with a slash is a nested directory. A purely intermediate directory is not a service. */
   *services(): Generator<ServiceEntry, void, void> {
     for (const service of this.#services.values()) {
       const directory = service.size > 0 ? undefined : service.directory
-      const isBetween = !servicesBelow('', directory).next().done && directory?.children?.has(META_NAME) !== true
-      if (!isBetween) yield service
+      const isIntermediate = !servicesBelow('', directory).next().done && directory?.children?.has(META_NAME) !== true
+      if (!isIntermediate) yield service
     }
   }
 
@@ -127,152 +129,154 @@ export class MemberCatalog implements CatalogPort {
     return () => this.#listeners.delete(listener)
   }
 
-  /** Frees everything. The next question builds it anew. */
+  /** Frees all memory. The next query rebuilds the catalog. */
   drop(): void {
     clearInterval(this.#idleTimer)
     this.#idleTimer = undefined
     this.#store.observers.delete(this.#observer)
     this.#services.clear()
-    this.#touched.clear()
+    this.#dirty.clear()
     this.#sweeps.length = 0
-    this.#room = { ...this.#wholeRoom }
+    this.#budget = { ...this.#initialBudget }
   }
 
   #dropIfIdle(): void {
-    if (!this.#wasAsked && this.#listeners.size === 0 && this.#work === undefined) this.drop()
-    this.#wasAsked = false
+    if (!this.#wasQueried && this.#listeners.size === 0 && this.#refresh === undefined) this.drop()
+    this.#wasQueried = false
   }
 
   #readAll(): void {
-    const past = lastChangesIn(this.#store.history)
-    this.#past = past
+    const lastChanges = lastChangesIn(this.#store.history)
+    this.#lastChanges = lastChanges
     this.#changed = undefined
-    this.#missingIndex = Math.max(this.#missingIndex, past.floor)
-    this.#index = Math.max(this.#index, past.floor)
-    this.#touch('', undefined, past.floor)
-    this.#sweeps.push(this.#touchAll(past.floor))
+    this.#missingIndex = Math.max(this.#missingIndex, lastChanges.floor)
+    this.#index = Math.max(this.#index, lastChanges.floor)
+    this.#markDirty('', undefined, lastChanges.floor)
+    this.#sweeps.push(this.#markAllDirty(lastChanges.floor))
   }
 
-  *#touchAll(index: number): Generator<void, void, void> {
-    for (const name of this.#services.keys()) yield this.#touch(name, undefined, index)
+  *#markAllDirty(index: number): Generator<void, void, void> {
+    for (const name of this.#services.keys()) yield this.#markDirty(name, undefined, index)
   }
 
-  #happened(event: Event, removed: Node | undefined): void {
-    const concern = concernOf(event)
-    if (concern === undefined) return this.#relink(event)
-    this.#touch(concern.name, concern.id, event.index)
-    if (removed?.children?.directories !== undefined) this.#sweeps.push(this.#touchBelow(removed, event.index))
+  #onEvent(event: Event, removed: Node | undefined): void {
+    const target = targetOf(event)
+    if (target === undefined) return this.#relink(event)
+    this.#markDirty(target.name, target.id, event.index)
+    if (removed?.children?.directories !== undefined) this.#sweeps.push(this.#markDirtyBelow(removed, event.index))
   }
 
-  *#touchBelow(removed: Node, index: number): Generator<void, void, void> {
-    const gone = [removed]
-    // The list grows while it is gone through.
-    for (const directory of gone) {
+  *#markDirtyBelow(removed: Node, index: number): Generator<void, void, void> {
+    const removedDirectories = [removed]
+    // The list grows during iteration.
+    for (const directory of removedDirectories) {
       for (const child of servicesBelow('', directory)) {
         const below = directory.children?.get(child) as Node
-        this.#touch(below.key.slice(SERVICES.length + 1), undefined, index)
-        gone.push(below)
+        this.#markDirty(below.key.slice(SERVICES.length + 1), undefined, index)
+        removedDirectories.push(below)
         yield
       }
     }
   }
 
-  /** The tree has an equal string in place of the one that the catalog holds, which would be a second copy. */
+  /** A heartbeat replaces a string in the tree with an equal one. Switch to the new string, so that the old copy can be freed. */
   #relink(event: Event): void {
-    const beat = (event.node.value?.length ?? 0) > COPIED_CHARS_MAX ? heartbeatOf(event) : undefined
-    if (beat?.id !== undefined) this.#services.get(beat.name)?.relink(beat.id, event.node.value as string)
+    const heartbeat = (event.node.value?.length ?? 0) > COPIED_CHARS_MAX ? heartbeatTargetOf(event) : undefined
+    if (heartbeat?.id !== undefined)
+      this.#services.get(heartbeat.name)?.relink(heartbeat.id, event.node.value as string)
   }
 
-  #touch(name: string, id: string | undefined, index: number): void {
-    let touched = this.#touched.get(name)
-    if (touched === undefined) {
-      touched = { ids: new Set(), isWhole: false, index, isRepeated: false }
-      this.#touched.set(name, touched)
-    } else touched.isRepeated = true
-    touched.index = Math.max(touched.index, index)
-    if (id === undefined) touched.isWhole = true
-    else touched.ids.add(id)
-    this.#workSoon()
+  #markDirty(name: string, id: string | undefined, index: number): void {
+    let dirty = this.#dirty.get(name)
+    if (dirty === undefined) {
+      dirty = { ids: new Set(), isWhole: false, index, isRepeated: false }
+      this.#dirty.set(name, dirty)
+    } else dirty.isRepeated = true
+    dirty.index = Math.max(dirty.index, index)
+    if (id === undefined) dirty.isWhole = true
+    else dirty.ids.add(id)
+    this.#scheduleRefresh()
   }
 
-  #workSoon(): void {
-    if (this.#work !== undefined) return
-    const work = Promise.withResolvers<void>()
-    this.#work = work
-    const steps = this.#steps()
+  #scheduleRefresh(): void {
+    if (this.#refresh !== undefined) return
+    const refresh = Promise.withResolvers<void>()
+    this.#refresh = refresh
+    const steps = this.#refreshSteps()
     const slice = (): void => {
       const endMs = performance.now() + SLICE_MS
       while (!steps.next().done) {
         if (performance.now() >= endMs) return void setImmediate(slice)
       }
-      this.#work = undefined
-      this.#tell()
-      work.resolve()
+      this.#refresh = undefined
+      this.#notifyListeners()
+      refresh.resolve()
     }
     setImmediate(slice)
   }
 
-  *#steps(): Generator<void, void, void> {
-    // The map grows while it is gone through.
-    for (const [name, touched] of this.#touched) {
-      const service = this.#services.get(name) ?? new ServiceEntry(name, this.#missingIndex, this.#room)
+  *#refreshSteps(): Generator<void, void, void> {
+    // The map grows during iteration.
+    for (const [name, dirty] of this.#dirty) {
+      const service = this.#services.get(name) ?? new ServiceEntry(name, this.#missingIndex, this.#budget)
       let hasChanged = false
-      while (touched.isWhole || touched.ids.size > 0 || this.#sweeps.length > 0) {
+      while (dirty.isWhole || dirty.ids.size > 0 || this.#sweeps.length > 0) {
         for (const sweep of this.#sweeps.splice(0)) yield* sweep
-        if (touched.isWhole) yield* this.#widen(service, touched)
-        for (const id of touched.ids) {
-          touched.ids.delete(id)
+        if (dirty.isWhole) yield* this.#expandToIds(service, dirty)
+        for (const id of dirty.ids) {
+          dirty.ids.delete(id)
           if (service.update(id, this.#directoryOf(name))) hasChanged = true
           yield
         }
       }
-      if (this.#touched.delete(name) && name !== '') this.#publish(service, touched, hasChanged)
+      if (this.#dirty.delete(name) && name !== '') this.#publish(service, dirty, hasChanged)
       yield
     }
-    this.#past = undefined
+    this.#lastChanges = undefined
   }
 
-  /** Turns "all of it" into ids. While the whole tree is read, this is also how services are found. */
-  *#widen(service: ServiceEntry, touched: Touched): Generator<void, void, void> {
-    touched.isWhole = false
+  /** Expands `isWhole` into instance ids. While the whole tree is being read, this also discovers nested services. */
+  *#expandToIds(service: ServiceEntry, dirty: DirtyService): Generator<void, void, void> {
+    dirty.isWhole = false
     const { name } = service
     const directory = this.#directoryOf(name)
-    const floor = this.#past?.floor
+    const floor = this.#lastChanges?.floor
     if (floor !== undefined) {
       for (const below of servicesBelow(name, directory)) {
-        this.#touch(below, undefined, floor)
+        this.#markDirty(below, undefined, floor)
         yield
       }
     }
     for (const ids of name === '' ? [] : [service.ids(), idsIn(directory)]) {
       for (const id of ids) {
-        touched.ids.add(id)
+        dirty.ids.add(id)
         yield
       }
     }
   }
 
-  #publish(service: ServiceEntry, touched: Touched, hasChanged: boolean): void {
+  #publish(service: ServiceEntry, dirty: DirtyService, hasChanged: boolean): void {
     const { name } = service
-    const index = Math.max(touched.index, this.#past?.byName.get(name) ?? 0)
+    const index = Math.max(dirty.index, this.#lastChanges?.byName.get(name) ?? 0)
     const directory = this.#directoryOf(name)
-    const isThere = directory !== undefined
+    const exists = directory !== undefined
     service.directory = directory
     const isNew = !this.#services.has(name)
-    if (hasChanged || touched.isRepeated || this.#past !== undefined) service.index = Math.max(service.index, index)
-    else if (isThere !== isNew) return
-    if (isThere) this.#services.set(name, service)
+    if (hasChanged || dirty.isRepeated || this.#lastChanges !== undefined)
+      service.index = Math.max(service.index, index)
+    else if (exists !== isNew) return
+    if (exists) this.#services.set(name, service)
     else {
       this.#services.delete(name)
       this.#missingIndex = Math.max(this.#missingIndex, service.index)
     }
-    // Whether one that has others below it is a service depends on its instances.
-    if (isNew || !isThere || !servicesBelow('', directory).next().done) this.reshapes += 1
+    // Whether a directory with nested services is itself a service depends on its instances.
+    if (isNew || !exists || !servicesBelow('', directory).next().done) this.structureVersion += 1
     this.#index = Math.max(this.#index, service.index)
     this.#changed?.add(name)
   }
 
-  #tell(): void {
+  #notifyListeners(): void {
     const changed = this.#changed
     if (changed?.size === 0) return
     this.#changed = new Set()

@@ -1,8 +1,8 @@
 /**
- * Ranges of keys, sorted by their paths. Pure.
+ * A table of key ranges, sorted by path. Pure.
  *
- * Owns: finding those that a write concerns with a few binary searches, however many there are. A tree of names would let one deep path take
- * far more memory than its request.
+ * A few binary searches find the ranges that a write affects, however many there are. A trie would let one deep path take far more memory
+ * than its request.
  */
 import { covers, type KeyRange } from '../../http/consul/key-range.ts'
 
@@ -19,7 +19,7 @@ export class RangeTable<Range extends KeyRange> {
     this.#sorted.splice(this.#countUpTo(range.path, range.isPrefix), 0, range)
   }
 
-  /** @param range Is in the table. */
+  /** @param range Must be in the table. */
   delete(range: Range): void {
     this.#sorted.splice(this.#countUpTo(range.path, range.isPrefix) - 1, 1)
   }
@@ -33,8 +33,8 @@ export class RangeTable<Range extends KeyRange> {
     while (count > 0) {
       const range = this.#sorted[count - 1] as Range
       if (covers(range, key)) yield range
-      // An earlier path that begins the key begins this path too.
-      count = Math.min(count - 1, this.#countUpTo(commonStart(key, range.path), false))
+      // An earlier path that is a prefix of the key is also a prefix of this range's path.
+      count = Math.min(count - 1, this.#countUpTo(commonPrefix(key, range.path), false))
     }
   }
 
@@ -47,7 +47,7 @@ export class RangeTable<Range extends KeyRange> {
     }
   }
 
-  /** How many ranges do not come after this one. */
+  /** The number of ranges that sort before or equal to the given one. */
   #countUpTo(path: string, isPrefix: boolean): number {
     let low = 0
     let high = this.#sorted.length
@@ -61,7 +61,7 @@ export class RangeTable<Range extends KeyRange> {
   }
 }
 
-function commonStart(one: string, other: string): string {
+function commonPrefix(one: string, other: string): string {
   let length = 0
   while (length < one.length && one[length] === other[length]) length += 1
   return one.slice(0, length)

@@ -1,8 +1,8 @@
 /**
- * One service of a member's catalog.
+ * One service in a member's catalog, with its instances, status counts and tags.
  *
- * Owns: its instances and their counts, and telling a change from a write that changes nothing. An instance holds the two strings that the
- * tree holds anyway, so it takes less memory than its keys do. Whatever else is kept comes out of a bound for the whole catalog.
+ * An instance references the same two strings as the tree, so it takes less memory than its keys do. All other memory is charged to a
+ * budget for the whole catalog.
  */
 
 import { META_NAME, readInstance, UNCONFIRMED_SUFFIX, withUnconfirmedMark } from '../../catalog/layouts/services.ts'
@@ -11,16 +11,16 @@ import { type InstanceStatus, isRoutable, type ServiceInstance } from '../../cat
 import type { ListedInstance, ListedService } from '../../http/consul/ports.ts'
 import { tagBytes } from '../../http/consul/service-tags.ts'
 import type { Node } from '../../store/tree/node.ts'
-import type { View } from '../health/view-warning.ts'
+import type { DerivedView } from '../health/view-warning.ts'
 
-/** Further instances of one service are left out. They are sorted in one go. */
+/** Further instances of a service are omitted, because the list is sorted without yielding. */
 const INSTANCES_MAX = 100_000
 
-/** What all services share. */
-export interface Room {
+/** The memory budget shared by all services. */
+export interface CatalogBudget {
   /** For the tables of tags, and for records that the tree no longer has. */
   spareBytes: number
-  readonly onIncomplete: (view: View) => void
+  readonly onIncomplete: (view: DerivedView) => void
 }
 
 class InstanceEntry implements ListedInstance {
@@ -31,8 +31,8 @@ class InstanceEntry implements ListedInstance {
   value: string | undefined
   record: string | undefined
   mark: string | undefined
-  /** Not 0: the tree no longer has its strings. */
-  ownBytes = 0
+  /** Nonzero if the tree no longer has this instance's strings. */
+  retainedBytes = 0
   readonly #service: string
 
   constructor(
@@ -62,21 +62,24 @@ class InstanceEntry implements ListedInstance {
 export class ServiceEntry implements ListedService {
   readonly name: string
   readonly counts = { passing: 0, warning: 0, critical: 0, draining: 0 }
-  /** A store index since which it has not changed. */
+  /** A store index since which the service has not changed. */
   index: number
-  /** As it was last read. Its children are the tree's own, so they are current. Finding it anew would take a step for each level. */
+  /**
+   * The directory node at the last read. Its children are shared with the tree, so they are current. It is cached because a lookup takes
+   * one step per path segment.
+   */
   directory: Node | undefined
   readonly #byId = new Map<string, InstanceEntry>()
-  readonly #room: Room
-  /** How many instances have each. */
+  readonly #budget: CatalogBudget
+  /** The number of instances with each tag. */
   #tags: Map<string, number> | 'tooMany' | undefined
   #tagBytes = 0
   #sorted: readonly InstanceEntry[] | undefined
 
-  constructor(name: string, index: number, room: Room) {
+  constructor(name: string, index: number, budget: CatalogBudget) {
     this.name = name
     this.index = index
-    this.#room = room
+    this.#budget = budget
   }
 
   get size(): number {
@@ -96,7 +99,7 @@ export class ServiceEntry implements ListedService {
     return this.#byId.keys()
   }
 
-  /** Reads one instance anew from the service's directory. @returns whether readers see a difference. */
+  /** Rereads one instance from the service's directory. @returns whether readers see a difference. */
   update(id: string, directory: Node | undefined): boolean {
     const address = fileOf(directory?.children?.get(id))
     const records = directory?.children?.get(META_NAME)?.children
@@ -104,9 +107,9 @@ export class ServiceEntry implements ListedService {
     const mark = records?.get(id + UNCONFIRMED_SUFFIX)?.value
     const before = this.#byId.get(id)
     const unchanged = (): false => {
-      // The old strings would stay alive beside those of the tree, and may be far longer.
+      // Switch to the tree's strings. The old ones would otherwise stay in memory too, and may be far longer.
       if (before === undefined) return false
-      this.#release(before)
+      this.#releaseStrings(before)
       Object.assign(before, { value: address?.value, record: record?.value, mark })
       return false
     }
@@ -116,14 +119,15 @@ export class ServiceEntry implements ListedService {
     const instance = found !== undefined && isHost(found.host) ? withUnconfirmedMark(found, mark) : undefined
     const old = before?.read()
     if (old === instance || (old !== undefined && JSON.stringify(old) === JSON.stringify(instance))) return unchanged()
-    // One that recovers says so before it gets its address. Prometheus would drop it for a while if it were missing in between.
+    // A recovering instance updates its record before it writes its address key. Prometheus would drop it for a while if it were missing in
+    // between.
     const isRecovering = instance === undefined && address === undefined && record !== undefined
-    if (isRecovering && before !== undefined && !isRoutable(before) && this.#keep(before)) return false
+    if (isRecovering && before !== undefined && !isRoutable(before) && this.#retainStrings(before)) return false
     if (before === undefined && this.size >= INSTANCES_MAX) {
-      this.#room.onIncomplete('catalog')
+      this.#budget.onIncomplete('catalog')
       return false
     }
-    if (before !== undefined) this.#release(before)
+    if (before !== undefined) this.#releaseStrings(before)
     if (old !== undefined) this.#count(old, -1)
     if (instance === undefined) this.#byId.delete(id)
     else {
@@ -135,26 +139,26 @@ export class ServiceEntry implements ListedService {
     return true
   }
 
-  /** Takes this string in place of an equal one. */
+  /** Replaces an equal string with `text`, so that the catalog and the tree share one copy. */
   relink(id: string, text: string): void {
     const entry = this.#byId.get(id)
     if (entry?.value === text) entry.value = text
     else if (entry?.record === text) entry.record = text
   }
 
-  /** Whether there is room for its own strings. */
-  #keep(entry: InstanceEntry): boolean {
-    this.#release(entry)
+  /** Charges the entry's strings to the budget. Returns false if they do not fit. */
+  #retainStrings(entry: InstanceEntry): boolean {
+    this.#releaseStrings(entry)
     const bytes = 2 * [entry.value, entry.record, entry.mark].reduce((sum, text) => sum + (text?.length ?? 0), 0)
-    if (bytes > this.#room.spareBytes) return false
-    this.#room.spareBytes -= bytes
-    entry.ownBytes = bytes
+    if (bytes > this.#budget.spareBytes) return false
+    this.#budget.spareBytes -= bytes
+    entry.retainedBytes = bytes
     return true
   }
 
-  #release(entry: InstanceEntry): void {
-    this.#room.spareBytes += entry.ownBytes
-    entry.ownBytes = 0
+  #releaseStrings(entry: InstanceEntry): void {
+    this.#budget.spareBytes += entry.retainedBytes
+    entry.retainedBytes = 0
   }
 
   #count({ status, tags }: ServiceInstance, step: 1 | -1): void {
@@ -168,9 +172,9 @@ export class ServiceEntry implements ListedService {
       else this.#tags.set(tag, before + step)
       if (before === 0 || before + step === 0) this.#tagBytes += step * tagBytes(tag)
     }
-    this.#room.spareBytes -= this.#tagBytes - bytesBefore
-    if (this.#room.spareBytes >= 0) return
-    this.#room.spareBytes += this.#tagBytes
+    this.#budget.spareBytes -= this.#tagBytes - bytesBefore
+    if (this.#budget.spareBytes >= 0) return
+    this.#budget.spareBytes += this.#tagBytes
     this.#tagBytes = 0
     this.#tags = 'tooMany'
   }

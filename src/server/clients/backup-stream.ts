@@ -1,20 +1,20 @@
 /**
- * All that this member holds, as a snapshot file that is made while it is sent.
+ * Streams the member's whole state as a snapshot file, which is generated while it is sent.
  *
- * Owns: which moment it shows, and its head. Members that are far behind are sent the same rows. Leaves to others: the file's format
- * (`disk/backup/format.ts`), who may have it (`http/muster/snapshot.ts`).
+ * The rows are the same as in a snapshot for a lagging member. `disk/backup/format.ts` defines the format, and `http/muster/snapshot.ts`
+ * checks permissions.
  */
-import { setTimeout as rest } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { writeSnapshot } from '../../disk/backup/format.ts'
 import type { BackupStream } from '../../http/ports.ts'
 import type { Driver } from '../../replica/driver.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 
-/** Milliseconds. */
-const REST_MS_MAX = 100
+/** The longest pause between two chunks. */
+const PAUSE_MS_MAX = 100
 
-export interface SavingParts {
+export interface BackupStreamParts {
   readonly driver: Pick<Driver, 'openState'>
   readonly replica: Pick<Replica, 'clockNowMs' | 'members'>
   readonly clock: Pick<Clock, 'wallMs'>
@@ -25,35 +25,35 @@ export interface SavingParts {
 }
 
 /** Opens the state, at least as new as everything applied when it was called. */
-export async function openSavedState(parts: SavingParts): Promise<BackupStream> {
+export async function openSavedState(parts: BackupStreamParts): Promise<BackupStream> {
   const { driver, replica, clock, clusterId, name: member, version } = parts
   const { marks, chunks, release } = await driver.openState()
   const index = marks.storeIndex
-  const head = {
+  const header = {
     ...{ takenAt: new Date(clock.wallMs()).toISOString(), version, clusterId, member, index },
-    // A cluster that is older than such ids is still another one than any that is founded after it.
+    // A cluster that predates incarnation ids uses its cluster id, which still distinguishes it from any later incarnation.
     founding: replica.members.bindings.data.founding || clusterId,
-    // The last entry may be long ago.
+    // The timestamp of the last entry may be old.
     clockMs: Math.floor(Math.max(marks.stampMs, replica.clockNowMs())),
   }
-  return { index, bytes: closing(writeSnapshot(head, gently(chunks)), release) }
+  return { index, bytes: withRelease(writeSnapshot(header, throttleChunks(chunks)), release) }
 }
 
 /**
- * Hands the chunks on, and rests after each for as long as it took to read. Nobody waits for a backup, but clients do for this thread, and
- * on a busy machine one that always has work gets its turn late.
+ * Yields the chunks, and pauses after each for as long as it took to read. A backup is not urgent, but clients share this thread, and on a
+ * busy machine the OS schedules an always-busy thread late.
  */
-async function* gently(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+async function* throttleChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let beganMs = performance.now()
   for await (const chunk of chunks) {
     const tookMs = performance.now() - beganMs
     yield chunk
-    await rest(Math.min(tookMs, REST_MS_MAX))
+    await sleep(Math.min(tookMs, PAUSE_MS_MAX))
     beganMs = performance.now()
   }
 }
 
-async function* closing(bytes: AsyncIterable<Buffer>, release: () => void): AsyncGenerator<Buffer> {
+async function* withRelease(bytes: AsyncIterable<Buffer>, release: () => void): AsyncGenerator<Buffer> {
   try {
     yield* bytes
   } finally {

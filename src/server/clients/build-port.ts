@@ -1,10 +1,10 @@
-/** Builds the member as the HTTP layer sees it (`member-port.ts`), with the gate for writes in front of the replica. */
+/** Builds the member's interface for the HTTP layer (`member-port.ts`), with the write gate in front of the replica. */
 import type { Metrics } from '../../platform/metrics.ts'
 import { systemClock } from '../clock.ts'
-import { MemberChanges } from '../cluster/member-changes.ts'
+import { MemberChangeService } from '../cluster/member-changes.ts'
 import type { Replication } from '../cluster/replication.ts'
 import type { MemberContext } from '../context.ts'
-import type { Health } from '../health/health.ts'
+import type { HealthMonitors } from '../health/health.ts'
 import { openSavedState } from './backup-stream.ts'
 import { ReplicaPort } from './member-port.ts'
 import { WriteGate } from './write-gate.ts'
@@ -12,7 +12,7 @@ import { WriteGate } from './write-gate.ts'
 export function buildMemberPort(
   { config, log, clock, clusterId, usage, version, overload, stopping }: MemberContext,
   { replica, settings, driver, transport }: Replication,
-  { memory, vitals, time, freshness }: Health,
+  { memory, vitals, time, freshness }: HealthMonitors,
   metrics: Metrics,
 ): ReplicaPort {
   const { name, strictReconfigCheck: isStrict } = config
@@ -22,8 +22,8 @@ export function buildMemberPort(
     ...{ replica, transport, clock, clusterId, name, time, freshness, overload, stopping, data: usage },
     readPast: (index) => driver.readPastEvents(index),
     metricsText: (mayRead) => metrics.text(mayRead),
-    writes: new WriteGate({ replica, memory, vitals, clock, heldBytesMax, waitMsMax }),
+    writes: new WriteGate({ replica, memory, vitals, clock, queuedBytesMax: heldBytesMax, waitMsMax }),
     openSavedState: () => openSavedState({ driver, replica, clock, clusterId, name, version }),
-    memberChanges: new MemberChanges({ replica, transport, log, clock: systemClock, isStrict }),
+    memberChanges: new MemberChangeService({ replica, transport, log, clock: systemClock, isStrict }),
   })
 }

@@ -1,8 +1,8 @@
 /**
- * Names of registered services, answered by the member itself (`--listen-dns`).
+ * The member's built-in DNS server (`--listen-dns`).
  *
- * Owns: how the DNS server reads this member. Services come from its catalog, and records of SkyDNS from its tree. Both tell what anybody may
- * read without logging in, and nothing else. Leaves to others: everything about names (`agents/dns/`).
+ * It connects the server in `agents/dns/` to the member's catalog for services, and to its tree for SkyDNS records. Both expose only what
+ * can be read without a login.
  */
 
 import type { Logger } from 'pino'
@@ -15,7 +15,7 @@ import type { StateMachine } from '../../store/state-machine.ts'
 import { GuestServices } from '../catalog/guest-services.ts'
 import { GuestSkydns } from '../catalog/guest-skydns.ts'
 import type { MemberCatalog } from '../catalog/member-catalog.ts'
-import { ReadTurns } from '../catalog/read-turns.ts'
+import { ReadThrottle } from '../catalog/read-throttle.ts'
 import type { Config } from '../config/config.ts'
 
 interface DnsSources {
@@ -40,7 +40,7 @@ export class MemberDns {
     this.#store = {
       openServices: (signal, onChange) => new GuestServices(catalog, store, signal, onChange),
       openSkydns: (signal, onChange) => new GuestSkydns(store, signal, onChange),
-      scheduler: new ReadTurns(onIncomplete),
+      scheduler: new ReadThrottle(onIncomplete),
       onTooManyServices: onIncomplete,
     }
     this.#isTooOld = () => config.dnsMaxStaleMs > 0 && freshness.ageMs > config.dnsMaxStaleMs
@@ -63,7 +63,7 @@ export class MemberDns {
   }
 }
 
-/** Undefined: nobody wants names. @throws DnsError `MUSTER_DNS_BAD_SETTINGS` */
+/** Returns undefined if DNS is disabled. @throws DnsError `MUSTER_DNS_BAD_SETTINGS` */
 export function dnsSettings(config: Config): DnsSettings | undefined {
   if (config.listenDns === '') return undefined
   return resolveDnsSettings({

@@ -1,17 +1,16 @@
 /**
- * The room that a full store keeps for registrations, and for users, roles and tokens. An instance that fails a check loses its address, and
- * must be able to get it back. An operator must be able to replace a token.
+ * The space that a full store reserves for registrations, and for users, roles and tokens.
  *
- * Owns: which writes may use it, and how much is left.
+ * An instance that fails a check loses its address key, and must be able to write it again. An operator must be able to replace a token.
  */
 import { readInstance } from '../../catalog/layouts/services.ts'
 import type { Command } from '../../store/commands/command.ts'
 
-/** By so much the store may grow after it was found full: some 10,000 addresses. Disk and memory both keep far more free. */
+/** How much the store may grow after it became full: about 10,000 addresses. Far more than this is kept free on disk and in memory. */
 const RESERVE_BYTES = 2 * 1024 * 1024
-/** Registrations cannot use up the room for access, which reaches twice as far. */
+/** Auth changes may use twice as much, so registrations cannot exhaust their reserve. */
 const ACCESS_RESERVE_BYTES = 2 * RESERVE_BYTES
-/** The layouts whose values are neither addresses nor records. */
+/** Keys of the reverse-proxy layouts, whose values are neither addresses nor records. */
 const PROXY_KEYS = /^\/(?:(?:traefik|vulcand)\/backends\/[^/]+\/servers\/|backends\/[^/]+\/port$)/
 
 export class FullStoreReserve {
@@ -19,7 +18,10 @@ export class FullStoreReserve {
   #fullBytes: number | undefined
   #pendingBytes = 0
 
-  /** Whether a write that was refused for lack of room may go all the same. If so, `release` is due when it is answered. */
+  /**
+   * Whether a write that was rejected for lack of space may use the reserve. If so, the caller must call `release` when the write
+   * completes.
+   */
   take(command: Command, bytes: number, storeBytes: number): boolean {
     this.#fullBytes ??= storeBytes
     const isAccess = command.kind === 'auth' || command.kind === 'access'
@@ -34,7 +36,7 @@ export class FullStoreReserve {
     this.#pendingBytes -= bytes
   }
 
-  /** The store takes other writes again. */
+  /** Called when the store accepts ordinary writes again. */
   reset(): void {
     this.#fullBytes = undefined
   }

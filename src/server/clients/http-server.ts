@@ -1,4 +1,4 @@
-/** Builds the server for clients from the member's options and bounds. */
+/** Builds the HTTP server for clients from the member's options and resource limits. */
 import { join } from 'node:path'
 import type { CatalogPort, KeyIndexesPort } from '../../http/consul/ports.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
@@ -11,7 +11,7 @@ import type { MemberContext } from '../context.ts'
 import { memorySharesOf } from '../health/memory-rules.ts'
 import { advertisedHosts } from '../start/listen.ts'
 
-interface Served {
+interface HttpBackends {
   readonly member: MemberPort & ConsensusPort
   readonly cluster: ClusterView
   readonly catalog: CatalogPort
@@ -20,8 +20,8 @@ interface Served {
 }
 
 export function buildHttpServer(
-  { config, log, tls, share, version, memoryBytes, home, overload }: MemberContext,
-  { member, cluster, catalog, keyIndexes, metrics }: Served,
+  { config, log, tls, fileBudget, version, memoryBytes, runtime, overload }: MemberContext,
+  { member, cluster, catalog, keyIndexes, metrics }: HttpBackends,
 ): HttpServer {
   const secure = tls.client
   return new HttpServer({
@@ -32,12 +32,12 @@ export function buildHttpServer(
     consul: { catalog, keyIndexes, datacenter: config.dnsDatacenter },
     log,
     // No log level silences the audit log, except in a program that brings its own logger.
-    auditLog: home.isEmbedded === true ? log : log.child({}, { level: 'info' }),
+    auditLog: runtime.isEmbedded === true ? log : log.child({}, { level: 'info' }),
     requireLogin: config.requireLogin,
     enforceLogin: config.enforceLogin,
     setLogLevel: (level) => {
       log.level = level
-      // Not as `level`, which is the level of the line itself.
+      // The field cannot be called `level`, which is the level of the log line itself.
       log.info({ to: level }, 'the log level was changed')
     },
     console: { mode: config.console, folder: join(packageFolder(), 'dist', 'console') },
@@ -50,9 +50,9 @@ export function buildHttpServer(
       keptBytesMax: Math.min(HTTP_LIMITS.keptBytesMax, memorySharesOf(memoryBytes).queue / 8),
       catalogBytesMax: Math.min(HTTP_LIMITS.catalogBytesMax, memorySharesOf(memoryBytes).queue),
       valueBytesMax: config.maxValueBytes,
-      openFilesMax: share.filesMax,
-      connectionsMax: share.clientConnections,
-      metricsConnectionsMax: share.metricsConnections,
+      openFilesMax: fileBudget.filesMax,
+      connectionsMax: fileBudget.clientConnections,
+      metricsConnectionsMax: fileBudget.metricsConnections,
       watchersMax: config.maxWatchers,
       inFlightMax: config.maxRequestsInFlight,
     },

@@ -1,7 +1,5 @@
 /**
- * The member as the HTTP layer sees it: the replica, its store and its statistics behind `http/ports.ts`.
- *
- * Owns: how the replica's words become the API's. Decides nothing.
+ * Adapts the replica, its store and its statistics to the interfaces in `http/ports.ts`. It only translates, and has no logic of its own.
  */
 
 import type { MemberJson, StoreStatsJson } from '../../api.ts'
@@ -30,35 +28,35 @@ import type { ClusterTime } from '../health/cluster-time.ts'
 import type { Freshness } from '../health/freshness.ts'
 import type { Overload } from '../health/overload.ts'
 import { TrafficMeter } from '../metrics/traffic-rates.ts'
-import { SharedRenewals } from './shared-renewals.ts'
+import { RenewalBatcher } from './renewal-batcher.ts'
 
-const STATES = {
+const ETCD_STATE_NAMES = {
   follower: 'StateFollower',
   preCandidate: 'StatePreCandidate',
   candidate: 'StateCandidate',
   leader: 'StateLeader',
 } as const satisfies Record<Role, SelfStats['state']>
 
-/** A health check waits this long for a proof that reads are linearizable. */
+/** How long a health check waits for a linearizable read to succeed. */
 const HEALTH_MS_MAX = 1000
 
 export interface MemberPortOptions {
   readonly overload: Overload
   readonly stopping: AbortSignal
   readonly replica: Replica
-  /** Where the writes of clients go. */
+  /** Receives the clients' writes. */
   readonly writes: Pick<Replica, 'write'>
   readonly clusterId: string
   readonly name: string
   /** The member's metrics in Prometheus text form. */
   readonly metricsText: MemberPort['metricsText']
   readonly clock: Clock
-  /** What time it is for the cluster. */
+  /** The offset of the cluster's time from the local clock. */
   readonly time: Pick<ClusterTime, 'aheadMs'>
-  /** Where traffic with other members is counted. */
+  /** Provides the counters of peer traffic. */
   readonly transport: Pick<PeerTransport, 'counters' | 'status'>
   readonly memberChanges: MemberChangesPort
-  /** Where the data are. */
+  /** Measures the size of the data directory. */
   readonly data: DiskUsage
   readonly openSavedState: () => Promise<BackupStream>
   readonly readPast: MemberPort['readHistory']
@@ -73,7 +71,7 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
   exportedWallMs = 0
   readonly #options: MemberPortOptions
   readonly #replica: Replica
-  readonly #renewals: SharedRenewals
+  readonly #renewals: RenewalBatcher
   readonly metricsText: MemberPort['metricsText']
   readonly #startWallMs: number
   readonly #traffic: TrafficMeter
@@ -85,7 +83,7 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
     this.memberId = options.replica.id
     this.memberChanges = options.memberChanges
     this.freshness = options.freshness
-    this.#renewals = new SharedRenewals(options.writes, options.overload)
+    this.#renewals = new RenewalBatcher(options.writes, options.overload)
     this.#options = options
     this.#replica = options.replica
     this.metricsText = options.metricsText
@@ -132,9 +130,9 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
   }
 
   write(command: Command, done: (answer: ClusterWriteResult) => void, author?: string, fence?: Fence): void {
-    // A refresh makes no event that could have an author.
-    const isSigned = author !== undefined && !('refresh' in command && command.refresh)
-    const by = isSigned ? { timeMs: this.wallNowMs(), author } : undefined
+    // A refresh emits no event that could have an author.
+    const hasAuthor = author !== undefined && !('refresh' in command && command.refresh)
+    const by = hasAuthor ? { timeMs: this.wallNowMs(), author } : undefined
     this.#options.writes.write({ ...command, by, fence }, done)
   }
 
@@ -164,7 +162,7 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
 
   learners(): readonly string[] {
     const { learners } = this.#replica.members.membership
-    // One that was removed is a learner for a moment, and no member.
+    // A removed member briefly remains a Raft learner, but is no longer in the member list.
     const members = new Set(this.members().map(({ id }) => id))
     return learners.filter((id) => members.has(id))
   }
@@ -193,7 +191,7 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
     return {
       name: this.#options.name,
       id: this.memberId,
-      state: STATES[role],
+      state: ETCD_STATE_NAMES[role],
       startWallMs: this.#startWallMs + this.#options.time.aheadMs,
       leader: leader ?? '',
       leaderSinceWallMs: this.#replica.leaderSinceWallMs + this.#options.time.aheadMs,

@@ -1,8 +1,8 @@
 /**
- * Lets the writes of clients through to the replica as far as there is disk space for them, and memory for what they add.
+ * Admission control for client writes. A write reaches the replica only if there is disk space for it, and memory for the data it adds.
  *
- * Owns: the line of those that wait for earlier ones to be applied. A write that adds nothing never waits here. Leaves to others: what a write
- * adds (`store/commands/growth.ts`), and whether it may go (`health/memory.ts`, `health/peer-vitals.ts`).
+ * A write that must wait for earlier ones to be applied is queued here. A write that adds no data never waits. `store/commands/growth.ts`
+ * computes the growth, and `health/memory.ts` and `health/peer-vitals.ts` decide whether it fits.
  */
 
 import type { Clock } from '../../replica/ports.ts'
@@ -20,38 +20,39 @@ export interface WriteGateParts {
   readonly memory: Pick<MemoryWatch, 'reserve' | 'release' | 'isLimitedByDisk' | 'limitBytes'>
   readonly vitals: Pick<PeerVitals, 'admitWrite' | 'fallsBehind'>
   readonly clock: Pick<Clock, 'monotonicMs'>
-  /** Of keys and values in the line; one more write is refused as overload. The HTTP server bounds their number. */
-  readonly heldBytesMax: number
-  /** A write that has waited longer when its turn comes is answered as timed out, and is not applied. */
+  /** The limit on keys and values in the queue. A write beyond it is rejected as overload. The HTTP server bounds the number of writes. */
+  readonly queuedBytesMax: number
+  /** A write that has been queued for longer fails with a timeout, and is not applied. */
   readonly waitMsMax: number
 }
 
-type Done = (answer: ReplicaWriteResult) => void
+type WriteCallback = (result: ReplicaWriteResult) => void
 
-interface Held {
+interface QueuedWrite {
   readonly command: Command
-  readonly done: Done
+  readonly done: WriteCallback
   readonly bytes: number
   readonly deadlineMs: number
-  next: Held | undefined
+  next: QueuedWrite | undefined
 }
 
 export class WriteGate {
   readonly #parts: WriteGateParts
-  /** The line. Empty unless a write that was let through waits for its answer. That answer moves the line on. */
-  #first: Held | undefined
-  #last: Held | undefined
+  /** The queue, as a linked list. It is non-empty only while an admitted write is in flight, whose completion drains it. */
+  #first: QueuedWrite | undefined
+  #last: QueuedWrite | undefined
   readonly #reserve = new FullStoreReserve()
-  #heldBytes = 0
-  #isMoving = false
+  #queuedBytes = 0
+  #isDraining = false
 
   constructor(parts: WriteGateParts) {
     this.#parts = parts
   }
 
   /** As `Replica.write`. */
-  write(command: Command, done: Done): void {
-    // The others would apply the write, and its client would time out here. After this refusal, clients of every release ask another member.
+  write(command: Command, done: WriteCallback): void {
+    // The other members would apply the write, while its client would time out here. This error makes clients of every release try another
+    // member.
     if (this.#parts.vitals.fallsBehind) {
       done(overloaded("the limit of this member's disk or memory"))
       return
@@ -60,22 +61,22 @@ export class WriteGate {
       done(requestFailure('MUSTER_NO_SPACE'))
       return
     }
-    if (this.#pass(command, done, this.#first !== undefined)) return
-    const { clock, heldBytesMax, waitMsMax } = this.#parts
+    if (this.#trySubmit(command, done, this.#first !== undefined)) return
+    const { clock, queuedBytesMax, waitMsMax } = this.#parts
     const bytes = charsOf(command)
-    if (this.#heldBytes + bytes > heldBytesMax) {
+    if (this.#queuedBytes + bytes > queuedBytesMax) {
       done(requestFailure('MUSTER_OVERLOADED'))
       return
     }
-    this.#heldBytes += bytes
-    const held: Held = { command, done, bytes, deadlineMs: clock.monotonicMs() + waitMsMax, next: undefined }
-    if (this.#last === undefined) this.#first = held
-    else this.#last.next = held
-    this.#last = held
+    this.#queuedBytes += bytes
+    const queued: QueuedWrite = { command, done, bytes, deadlineMs: clock.monotonicMs() + waitMsMax, next: undefined }
+    if (this.#last === undefined) this.#first = queued
+    else this.#last.next = queued
+    this.#last = queued
   }
 
-  /** Hands a write over, or refuses it. False: it has to wait. */
-  #pass(command: Command, done: Done, isBehindOthers: boolean): boolean {
+  /** Submits or rejects a write. Returns false if the write has to wait. */
+  #trySubmit(command: Command, done: WriteCallback, isBehindOthers: boolean): boolean {
     const { replica, memory } = this.#parts
     const bytes = addedBytes(command, replica.store.tree)
     if (bytes === 0) {
@@ -83,49 +84,49 @@ export class WriteGate {
       return true
     }
     const isTooLarge = memory.isLimitedByDisk && !fitsReserve(charsOf(command), memory.limitBytes)
-    const verdict = isTooLarge ? 'refused' : isBehindOthers ? 'later' : memory.reserve(bytes)
-    if (verdict === 'refused')
+    const admission = isTooLarge ? 'refused' : isBehindOthers ? 'later' : memory.reserve(bytes)
+    if (admission === 'refused')
       this.#useReserve(
         command,
         bytes,
         requestFailure(memory.isLimitedByDisk ? 'MUSTER_NO_SPACE' : 'MUSTER_NO_MEMORY'),
         done,
       )
-    if (verdict !== 'reserved') return verdict === 'refused'
-    replica.write(command, (answer) => {
-      memory.release(bytes, !('condition' in answer && answer.condition.startsWith('MUSTER_TIMEOUT')))
-      if (answer.ok) this.#reserve.reset()
-      if ('condition' in answer && answer.condition === 'MUSTER_NO_SPACE')
-        this.#useReserve(command, bytes, answer, done)
-      else done(answer)
-      if (this.#first !== undefined) this.#moveOn()
+    if (admission !== 'reserved') return admission === 'refused'
+    replica.write(command, (result) => {
+      memory.release(bytes, !('condition' in result && result.condition.startsWith('MUSTER_TIMEOUT')))
+      if (result.ok) this.#reserve.reset()
+      if ('condition' in result && result.condition === 'MUSTER_NO_SPACE')
+        this.#useReserve(command, bytes, result, done)
+      else done(result)
+      if (this.#first !== undefined) this.#drainQueue()
     })
     return true
   }
 
-  #useReserve(command: Command, bytes: number, refusal: ReplicaWriteResult, done: Done): void {
+  #useReserve(command: Command, bytes: number, refusal: ReplicaWriteResult, done: WriteCallback): void {
     const { replica } = this.#parts
-    const answered: Done = (answer) => {
+    const onCompleted: WriteCallback = (result) => {
       this.#reserve.release(bytes)
-      done(answer)
+      done(result)
     }
-    if (this.#reserve.take(command, bytes, replica.store.tree.bytes)) replica.write(command, answered, true)
+    if (this.#reserve.take(command, bytes, replica.store.tree.bytes)) replica.write(command, onCompleted, true)
     else done(refusal)
   }
 
-  #moveOn(): void {
-    // The replica may refuse at once, which would come back here for each write in the line.
-    if (this.#isMoving) return
-    this.#isMoving = true
+  #drainQueue(): void {
+    // The replica may reject a write synchronously, which would re-enter this method for each queued write.
+    if (this.#isDraining) return
+    this.#isDraining = true
     const nowMs = this.#parts.clock.monotonicMs()
     for (let first = this.#first; first !== undefined; first = this.#first) {
       if (first.deadlineMs <= nowMs) first.done(requestFailure('MUSTER_NO_LEADER'))
-      else if (!this.#pass(first.command, first.done, false)) break
+      else if (!this.#trySubmit(first.command, first.done, false)) break
       this.#first = first.next
       if (first.next === undefined) this.#last = undefined
-      this.#heldBytes -= first.bytes
+      this.#queuedBytes -= first.bytes
     }
-    this.#isMoving = false
+    this.#isDraining = false
   }
 }
 

@@ -1,8 +1,9 @@
 /**
- * The whole cluster as one of its members sees it: it asks all others how they are, for whoever may ask only this one.
+ * Collects the status of all members, for a client that can reach only this one. It also forwards leadership transfer requests to the
+ * leader.
  *
- * Owns: rounds of questions. There is one at a time however many want to know, and what it found is shared for a moment. Also: what is told of
- * a member that does not answer, and the way of a hand-over to the leader. Leaves to others: what a member tells of itself (`member-report.ts`).
+ * Only one round of queries runs at a time. Concurrent requests share it, and its result is cached briefly. `member-report.ts` builds each
+ * member's own report.
  */
 import type { ClusterPort, LeaderTransferOutcome } from '../../http/muster/cluster-report.ts'
 import { type PeerClient, PeerClients } from '../../peer/client.ts'
@@ -12,13 +13,13 @@ import type { PeerTransport } from '../../peer/transport.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { Replica } from '../../replica/replica.ts'
 
-/** What a round found is told for so long, milliseconds. */
-const FRESH_MS = 900
-/** A member that has not answered by then does not answer, milliseconds. */
-const ANSWER_MS_MAX = 1_000
-/** The same for a hand-over, which takes an election. */
-const HAND_OVER_MS_MAX = 4_000
-/** Connections to members are closed when nobody has looked for so long, milliseconds. */
+/** How long the result of a round is reused. */
+const CACHE_MS = 900
+/** A member that has not replied within this time is reported as unreachable. */
+const REPORT_TIMEOUT_MS = 1_000
+/** The timeout of a leadership transfer, which includes an election. */
+const TRANSFER_TIMEOUT_MS = 4_000
+/** Connections to other members are closed after this long without a request. */
 const IDLE_MS = 10_000
 
 export interface ClusterViewParts {
@@ -26,20 +27,20 @@ export interface ClusterViewParts {
     readonly store: { readonly members: Pick<Replica['store']['members'], 'list'> }
     readonly members: Pick<Replica['members'], 'membership' | 'remotes'>
   }
-  readonly own: ReportPort
+  readonly reporter: ReportPort
   readonly transport: Pick<PeerTransport, 'status'>
   readonly identity: PeerIdentity
   readonly tls: PeerTls | undefined
-  /** Milliseconds; other ones for tests. */
-  readonly answerMsMax?: number
+  /** Overridden in tests. */
+  readonly reportTimeoutMs?: number
 }
 
-interface Round {
+interface QueryRound {
   readonly sinceMs: number
-  readonly found: Promise<object>
-  /** The peer connections when it began. */
+  readonly result: Promise<object>
+  /** A fingerprint of the peer connections when the round began. */
   readonly connections: string
-  /** Monotonic milliseconds; undefined while it goes on. */
+  /** Monotonic time. Undefined while the round is in progress. */
   endedMs?: number
 }
 
@@ -47,12 +48,12 @@ export class ClusterView implements ClusterPort {
   readonly #parts: ClusterViewParts
   readonly #peers: PeerClients
   /** The last report of each other member. */
-  readonly #last = new Map<MemberId, { readonly report: PeerReport; readonly atMs: number }>()
-  /** The latest to have begun. */
-  #round: Round | undefined
-  /** What those who wait for the next one want. */
-  #next: { sinceMs: number; readonly found: Promise<object> } | undefined
-  #idle: NodeJS.Timeout | undefined
+  readonly #lastReports = new Map<MemberId, { readonly report: PeerReport; readonly atMs: number }>()
+  /** The most recently started round. */
+  #round: QueryRound | undefined
+  /** The round that waiting callers will share, and the earliest `sinceMs` that they requested. */
+  #nextRound: { sinceMs: number; readonly result: Promise<object> } | undefined
+  #idleTimer: NodeJS.Timeout | undefined
 
   constructor(parts: ClusterViewParts) {
     this.#parts = parts
@@ -61,44 +62,44 @@ export class ClusterView implements ClusterPort {
 
   getReport(sinceMs: number): Promise<object> {
     const round = this.#round
-    const isFresh = round?.endedMs === undefined || performance.now() - round.endedMs < FRESH_MS
+    const isFresh = round?.endedMs === undefined || performance.now() - round.endedMs < CACHE_MS
     // A member that has died since the round began must not be reported as running.
-    if (round?.connections === this.#connections() && isFresh && round.sinceMs <= sinceMs) return round.found
-    if (this.#next === undefined) {
-      const begin = (): Promise<object> => this.#begin()
-      const before: Promise<unknown> = round?.found ?? Promise.resolve()
-      this.#next = { sinceMs, found: before.then(begin, begin) }
+    if (round?.connections === this.#connections() && isFresh && round.sinceMs <= sinceMs) return round.result
+    if (this.#nextRound === undefined) {
+      const begin = (): Promise<object> => this.#startRound()
+      const before: Promise<unknown> = round?.result ?? Promise.resolve()
+      this.#nextRound = { sinceMs, result: before.then(begin, begin) }
     }
-    this.#next.sinceMs = Math.min(this.#next.sinceMs, sinceMs)
-    return this.#next.found
+    this.#nextRound.sinceMs = Math.min(this.#nextRound.sinceMs, sinceMs)
+    return this.#nextRound.result
   }
 
   async handOver(from: string | undefined): Promise<LeaderTransferOutcome> {
-    const { replica, own } = this.#parts
+    const { replica, reporter } = this.#parts
     const { leader } = replica.roleView
     if (leader === undefined) return { ok: false, reason: 'noLeader' }
     if (from !== undefined && from !== leader) return { ok: false, reason: 'moved' }
-    if (leader === replica.id) return successionOf((await own.handOver()) ?? null)
-    const successor = await this.#clients().get(leader)?.handOver(HAND_OVER_MS_MAX)
-    return successor === undefined ? { ok: false, reason: 'silent' } : successionOf(successor)
+    if (leader === replica.id) return transferResultOf((await reporter.handOver()) ?? null)
+    const successor = await this.#clients().get(leader)?.handOver(TRANSFER_TIMEOUT_MS)
+    return successor === undefined ? { ok: false, reason: 'silent' } : transferResultOf(successor)
   }
 
-  end(): void {
-    clearTimeout(this.#idle)
+  close(): void {
+    clearTimeout(this.#idleTimer)
     this.#peers.close()
   }
 
-  #begin(): Promise<object> {
-    const sinceMs = this.#next?.sinceMs ?? Number.POSITIVE_INFINITY
-    this.#next = undefined
-    const found = this.#ask(sinceMs)
-    const round: Round = { sinceMs, found, connections: this.#connections() }
+  #startRound(): Promise<object> {
+    const sinceMs = this.#nextRound?.sinceMs ?? Number.POSITIVE_INFINITY
+    this.#nextRound = undefined
+    const result = this.#queryMembers(sinceMs)
+    const round: QueryRound = { sinceMs, result, connections: this.#connections() }
     this.#round = round
     const ended = (): void => {
       round.endedMs = performance.now()
     }
-    found.then(ended, ended)
-    return found
+    result.then(ended, ended)
+    return result
   }
 
   /** Changes whenever a connection to another member opens or closes. */
@@ -109,29 +110,29 @@ export class ClusterView implements ClusterPort {
       .join()
   }
 
-  async #ask(sinceMs: number): Promise<object> {
-    const { replica, own, identity, answerMsMax = ANSWER_MS_MAX } = this.#parts
+  async #queryMembers(sinceMs: number): Promise<object> {
+    const { replica, reporter, identity, reportTimeoutMs = REPORT_TIMEOUT_MS } = this.#parts
     const clients = this.#clients()
-    for (const id of this.#last.keys()) if (!clients.has(id)) this.#last.delete(id)
-    const asked = [...clients].map(async ([id, client]) => {
-      const report = await client.report(sinceMs, answerMsMax)
-      if (report !== undefined) this.#last.set(id, { report, atMs: Date.now() })
+    for (const id of this.#lastReports.keys()) if (!clients.has(id)) this.#lastReports.delete(id)
+    const queries = [...clients].map(async ([id, client]) => {
+      const report = await client.report(sinceMs, reportTimeoutMs)
+      if (report !== undefined) this.#lastReports.set(id, { report, atMs: Date.now() })
       return [id, report] as const
     })
-    const answers = new Map(await Promise.all(asked))
-    answers.set(replica.id, await own.report(sinceMs))
-    return this.#tell(identity, answers)
+    const reports = new Map(await Promise.all(queries))
+    reports.set(replica.id, await reporter.report(sinceMs))
+    return this.#buildReport(identity, reports)
   }
 
-  #tell(
+  #buildReport(
     { clusterId, heartbeatMs, electionMs }: PeerIdentity,
-    answers: ReadonlyMap<MemberId, PeerReport | undefined>,
+    reports: ReadonlyMap<MemberId, PeerReport | undefined>,
   ): object {
     const { replica, transport } = this.#parts
     const { learners } = replica.members.membership
     const { leader } = replica.roleView
-    const leading = leader === undefined ? undefined : answers.get(leader)
-    const view = leading ?? answers.get(replica.id)
+    const leaderReport = leader === undefined ? undefined : reports.get(leader)
+    const view = leaderReport ?? reports.get(replica.id)
     const failures = new Map(transport.status().map(({ id, lastFailure }) => [id, lastFailure?.message]))
     return {
       clusterId,
@@ -139,45 +140,52 @@ export class ClusterView implements ClusterPort {
       wallMs: Date.now(),
       leader: leader ?? null,
       leaderSinceMs: view?.leaderSinceMs ?? null,
-      // Who adds a member starts it with the same.
+      // An operator who adds a member must start it with the same timing.
       heartbeatMs,
       electionMs,
       members: replica.store.members.list().map((member) => {
         const id = member.id as MemberId
-        const answer = answers.get(id)
-        const isHere = answer !== undefined
-        const last = this.#last.get(id)
-        const { figures, followers, ...state } = answer ?? last?.report ?? {}
-        const matchIndex = leading?.followers.find((follower) => follower.id === id)?.matchIndex
+        const report = reports.get(id)
+        const didRespond = report !== undefined
+        const last = this.#lastReports.get(id)
+        const { figures, followers, ...state } = report ?? last?.report ?? {}
+        const matchIndex = leaderReport?.followers.find((follower) => follower.id === id)?.matchIndex
         return {
           ...member,
           isLearner: learners.includes(id),
-          answers: isHere ? 'now' : 'silent',
-          /** When what follows was true. */
-          heardMs: isHere ? Date.now() : (last?.atMs ?? null),
-          ...(isHere ? {} : { problem: failures.get(id) ?? null }),
-          behind: id === leader ? 0 : behindOf(leading, matchIndex, isHere),
+          answers: didRespond ? 'now' : 'silent',
+          /** When the following fields were reported. */
+          heardMs: didRespond ? Date.now() : (last?.atMs ?? null),
+          ...(didRespond ? {} : { problem: failures.get(id) ?? null }),
+          behind: id === leader ? 0 : lagOf(leaderReport, matchIndex, didRespond),
           ...state,
-          ...(isHere ? { figures } : {}),
+          ...(didRespond ? { figures } : {}),
         }
       }),
     }
   }
 
-  /** Their connections close when they have not been used for a while. */
+  /** Returns the peer clients and restarts the idle timer that closes their connections. */
   #clients(): ReadonlyMap<MemberId, PeerClient> {
-    clearTimeout(this.#idle)
-    this.#idle = setTimeout(() => this.#peers.close(), IDLE_MS).unref()
+    clearTimeout(this.#idleTimer)
+    this.#idleTimer = setTimeout(() => this.#peers.close(), IDLE_MS).unref()
     return this.#peers.of(this.#parts.replica.members.remotes())
   }
 }
 
-/** Entries that the leader has and a member lacks. Null: unknown. A leader counts from 0 for a member that it has not reached yet. */
-function behindOf(leading: PeerReport | undefined, matchIndex: number | undefined, isHere: boolean): number | null {
-  if (leading === undefined || matchIndex === undefined || (matchIndex === 0 && !isHere)) return null
-  return leading.lastIndex - matchIndex
+/**
+ * The number of entries by which a member lags the leader, or null if unknown. The leader's match index is 0 for a member that it has not
+ * reached yet.
+ */
+function lagOf(
+  leaderReport: PeerReport | undefined,
+  matchIndex: number | undefined,
+  didRespond: boolean,
+): number | null {
+  if (leaderReport === undefined || matchIndex === undefined || (matchIndex === 0 && !didRespond)) return null
+  return leaderReport.lastIndex - matchIndex
 }
 
-function successionOf(leader: string | null): LeaderTransferOutcome {
+function transferResultOf(leader: string | null): LeaderTransferOutcome {
   return leader === null ? { ok: false, reason: 'nobody' } : { ok: true, leader }
 }

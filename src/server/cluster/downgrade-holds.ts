@@ -1,7 +1,7 @@
 /**
- * `--allow-downgrade` as a key, so that it outlasts the removal of its member.
+ * Persists `--allow-downgrade` as a key (a downgrade hold), so that it outlasts the removal of its member.
  *
- * It is an ordinary hidden key. Its value is the cluster's id, so it holds nothing in a copy or after a restore.
+ * The key is an ordinary hidden key. Its value is the cluster id, so it has no effect in a copy of the data or after a restore.
  */
 import { DOWNGRADE_HOLDS } from '../../api.ts'
 import type { KeyCommand } from '../../store/commands/command.ts'
@@ -9,17 +9,17 @@ import { LEVEL_MAX } from '../../store/commands/feature-level.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import type { Config } from '../config/config.ts'
 
-type Store = Pick<StateMachine, 'tree' | 'level' | 'members'>
+type DowngradeStore = Pick<StateMachine, 'tree' | 'level' | 'members'>
 
-/** Whether a member was removed while it ran with the option. The others send their level in their handshakes. */
-export function hasRemovedHolder({ tree, members }: Store, clusterId: string): boolean {
+/** Whether a member was removed while it ran with the option. Current members send their feature level in their handshakes instead. */
+export function hasRemovedHolder({ tree, members }: DowngradeStore, clusterId: string): boolean {
   const holds = [...(tree.find(DOWNGRADE_HOLDS)?.children?.values() ?? [])]
   return holds.some(({ key, value }) => value === clusterId && members.isRemoved(key.slice(DOWNGRADE_HOLDS.length + 1)))
 }
 
-/** The write that makes this member's key agree with its option, if one is needed. */
-export function holdChange(
-  { tree, level }: Store,
+/** Returns the write that brings this member's key in line with its option, if one is needed. */
+export function downgradeHoldCommand(
+  { tree, level }: DowngradeStore,
   { allowDowngrade }: Config,
   clusterId: string,
   id: string,

@@ -1,8 +1,8 @@
 /**
- * What this member tells of itself in a handshake, and what it makes of the handshakes of others.
+ * Builds this member's side of the peer handshake, and checks the handshakes of other members.
  *
- * Owns: the words for a member whose founding or disk is the wrong one, the warning about it, and noticing that this member is not where
- * the list says. Leaves to others: whose messages count (`replica/membership/binding-table.ts`), the headers (`peer/handshake.ts`).
+ * It warns about a peer with the wrong cluster incarnation or data directory, and when this member's peer URLs differ from the member list.
+ * `replica/membership/binding-table.ts` decides which peers are accepted, and `peer/handshake.ts` encodes the headers.
  */
 
 import type { PeerRejection } from '../../peer/handshake.ts'
@@ -17,21 +17,21 @@ import { LEVEL_BASE, LEVEL_MAX } from '../../store/commands/feature-level.ts'
 import type { Config } from '../config/config.ts'
 import { OPTIONS } from '../config/options.ts'
 
-/** A member that is refused dials again within two seconds. After so long without it, it is gone. Milliseconds. */
+/** How long the warning lasts after the last rejection. A rejected member redials within two seconds, so after this time it is gone. */
 const WARNING_MS = 10_000
 
 export class Handshakes {
   readonly identity: PeerIdentity
   readonly #config: Config
   readonly #replica: () => Replica
-  #warning: NodeJS.Timeout | undefined
+  #warningTimer: NodeJS.Timeout | undefined
 
-  /** @param replica is not called before `begin`. */
+  /** @param replica is not called before `start`. */
   constructor(ids: MemberIdentity, config: Config, replica: () => Replica) {
     this.#config = config
     this.#replica = replica
     const advertised = config.initialAdvertisePeerUrls.map(({ href }) => href)
-    // The list rules once there is one: a data directory may be started without the flags that it was made with.
+    // The member list takes precedence once it exists, since a data directory may be started without the flags that it was created with.
     const listed = (): readonly string[] => replica().store.members.get(ids.memberId)?.peerURLs ?? advertised
     const isGiven = !sameUrls(advertised, [OPTIONS.initialAdvertisePeerUrls.fallback])
     this.identity = {
@@ -53,13 +53,18 @@ export class Handshakes {
     }
   }
 
-  /** Where all members have moved, nobody can tell the others. So `--initial-cluster` says where else to look for each. */
-  begin(log: Log): void {
+  /**
+   * Adds the URLs from `--initial-cluster` as alternative addresses of the other members. If all members have moved, none could otherwise
+   * reach another to announce its new address.
+   */
+  start(log: Log): void {
     const { store, members } = this.#replica()
     for (const { id, name, peerURLs } of store.members.list()) {
-      const flagged = this.#config.initialCluster.find((other) => other.name === name)?.peerUrls.map(({ href }) => href)
-      if (flagged !== undefined && name !== this.#config.name && !sameUrls(flagged, peerURLs)) {
-        members.suggestUrls(memberId(id), flagged)
+      const flagUrls = this.#config.initialCluster
+        .find((other) => other.name === name)
+        ?.peerUrls.map(({ href }) => href)
+      if (flagUrls !== undefined && name !== this.#config.name && !sameUrls(flagUrls, peerURLs)) {
+        members.suggestUrls(memberId(id), flagUrls)
       }
     }
     const { memberId: self, peerUrls = [], movedTo = [] } = this.identity
@@ -71,22 +76,22 @@ export class Handshakes {
     )
   }
 
-  end(): void {
-    clearTimeout(this.#warning)
+  stop(): void {
+    clearTimeout(this.#warningTimer)
   }
 
   readonly objectionTo = (from: MemberId, roster: BindingTableData): PeerRejection | undefined => {
     const { members, store, alarms } = this.#replica()
     const objection = members.bindings.findMismatch(from, roster)
     if (objection === undefined) return undefined
-    // One text at a time, or two such members would fill the log by turns.
-    if (this.#warning === undefined) {
+    // Keep the first message, or two such members would fill the log with alternating warnings.
+    if (this.#warningTimer === undefined) {
       const name = store.members.get(from)?.name ?? ''
-      alarms.warn('MUSTER_FOREIGN_DATA', explain(objection, name === '' ? from : `"${name}" (${from})`))
+      alarms.warn('MUSTER_FOREIGN_DATA', describeRejection(objection, name === '' ? from : `"${name}" (${from})`))
     }
-    clearTimeout(this.#warning)
-    this.#warning = setTimeout(() => {
-      this.#warning = undefined
+    clearTimeout(this.#warningTimer)
+    this.#warningTimer = setTimeout(() => {
+      this.#warningTimer = undefined
       alarms.clear('MUSTER_FOREIGN_DATA')
     }, WARNING_MS).unref()
     if (objection === 'founding') {
@@ -102,17 +107,18 @@ export class Handshakes {
     const { members } = replica
     members.bindings.merge(roster)
     if (members.bindings.isUnsaved) replica.requestFlush(() => {})
-    // Also when it has told the cluster: we may have been away then, and it may be the leader that could tell us.
+    // Record the URLs even if the peer has announced them to the cluster. This member may have missed that entry, and the peer may be the
+    // leader that has to send it.
     members.suggestUrls(from, peerUrls)
   }
 }
 
-/** The highest level of the cluster that this member agrees to. */
+/** The highest feature level that this member agrees to. */
 export function agreedLevelOf({ allowDowngrade }: Config): number {
   return allowDowngrade ? LEVEL_BASE : LEVEL_MAX
 }
 
-function explain(objection: BindingMismatch, other: string): string {
+function describeRejection(objection: BindingMismatch, other: string): string {
   switch (objection) {
     case 'founding':
       return (

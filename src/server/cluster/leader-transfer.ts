@@ -1,23 +1,22 @@
 /**
- * Giving leadership away before a member stops, so that a rolling restart costs no election.
- *
- * Owns: how long to wait for it. Which follower gets it is the replica's choice.
+ * Transfers leadership before a member stops, so that a rolling restart does not wait for an election timeout. The replica picks the
+ * transferee.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Replica } from '../../replica/replica.ts'
 
-const LOOK_MS = 5
+const POLL_INTERVAL_MS = 5
 
 /**
- * Hands over, if this member leads and somebody can take over, and waits until another leads, so that writes waiting here
- * reach it. Resolves at the latest after `msMax`.
+ * If this member is the leader and has a possible transferee, starts a transfer. Then waits for the new leader, so that writes pending here
+ * can reach it. Resolves after `timeoutMs` at the latest.
  */
-export async function untilLedByAnother(replica: Replica, msMax: number): Promise<void> {
+export async function transferLeadership(replica: Replica, timeoutMs: number): Promise<void> {
   if (!replica.handOver()) return
-  const deadlineMs = performance.now() + msMax
+  const deadlineMs = performance.now() + timeoutMs
   while (performance.now() < deadlineMs) {
     const { leader } = replica.roleView
     if (leader !== undefined && leader !== replica.id) return
-    await wait(LOOK_MS)
+    await wait(POLL_INTERVAL_MS)
   }
 }

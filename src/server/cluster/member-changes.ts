@@ -1,8 +1,8 @@
 /**
- * Changes of the members as clients ask for them.
+ * Handles clients' requests to add, update and remove members.
  *
- * Owns: ids of new members, and the checks that keep an operator from losing the majority (`--strict-reconfig-check`).
- * They are made by the member that is asked, from what it sees; what must hold is checked when the change is applied
+ * It generates the ids of new members, and applies `--strict-reconfig-check`, which keeps an operator from losing the quorum. That check
+ * uses only the connections of the member that receives the request. Invariants are enforced when the change is applied
  * (`replica/membership/member-entry.ts`).
  */
 
@@ -18,22 +18,22 @@ import type { Clock, RequestFailureCode } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { addedMemberId } from '../../replica/start/bootstrap.ts'
 
-/** A connection counts as sound once it has stood for so long, milliseconds. */
-const SOUND_MS = 5000
+/** A connection counts as stable once it has been open for this long. */
+const STABLE_CONNECTION_MS = 5000
 
-/** Why a change is not made: a sentence that says what to do, and the code that stays the same. */
-interface Objection {
-  readonly sentence: string
-  /** `MUSTER_MEMBERS_UNSETTLED`: the same request is taken once what the sentence says has come true. */
+/** The reason for rejecting a change: a message that says what to do, and a stable error code. */
+interface ChangeRejection {
+  readonly message: string
+  /** With `MUSTER_MEMBERS_UNSETTLED`, the same request succeeds once the problem in the message is resolved. */
   readonly code: 'MUSTER_MEMBERS_UNSETTLED' | 'MUSTER_LAST_MEMBER' | RequestFailureCode
 }
 
-const LAST_MEMBER: Objection = {
-  sentence: 'no other member votes, and a cluster needs one that does: add another and start it first',
+const LAST_MEMBER: ChangeRejection = {
+  message: 'no other member votes, and a cluster needs one that does: add another and start it first',
   code: 'MUSTER_LAST_MEMBER',
 }
 
-export interface MemberChangesParts {
+export interface MemberChangeServiceParts {
   readonly replica: Pick<Replica, 'id' | 'changeMembers' | 'store' | 'members'>
   readonly transport: Pick<PeerTransport, 'status'>
   readonly clock: Clock
@@ -42,20 +42,20 @@ export interface MemberChangesParts {
   readonly isStrict: boolean
 }
 
-export class MemberChanges implements MemberChangesPort {
-  readonly #parts: MemberChangesParts
+export class MemberChangeService implements MemberChangesPort {
+  readonly #parts: MemberChangeServiceParts
 
-  constructor(parts: MemberChangesParts) {
+  constructor(parts: MemberChangeServiceParts) {
     this.#parts = parts
   }
 
   add(peerUrls: readonly string[], done: Parameters<MemberChangesPort['add']>[1], authorize: Authorize): void {
-    const objection = this.#objectionToAdding()
+    const rejection = this.#checkAdd()
     const id = addedMemberId(peerUrls, this.#parts.clock.wallMs())
-    if (objection !== undefined) done(this.#refuse('add', objection))
+    if (rejection !== undefined) done(this.#reject('add', rejection))
     else {
-      this.#ask({ kind: 'add', id, peerUrls }, authorize, (answer) => {
-        done(answer.ok ? { ok: true, member: { id, name: '', peerURLs: peerUrls, clientURLs: [] } } : answer)
+      this.#propose({ kind: 'add', id, peerUrls }, authorize, (result) => {
+        done(result.ok ? { ok: true, member: { id, name: '', peerURLs: peerUrls, clientURLs: [] } } : result)
       })
     }
   }
@@ -63,111 +63,111 @@ export class MemberChanges implements MemberChangesPort {
   update(
     id: string,
     peerUrls: readonly string[],
-    done: (answer: MembershipChangeResult) => void,
+    done: (result: MembershipChangeResult) => void,
     authorize: Authorize,
   ): void {
-    this.#ask({ kind: 'update', id: memberId(id), peerUrls }, authorize, done)
+    this.#propose({ kind: 'update', id: memberId(id), peerUrls }, authorize, done)
   }
 
-  remove(id: string, done: (answer: MembershipChangeResult) => void, authorize: Authorize): void {
+  remove(id: string, done: (result: MembershipChangeResult) => void, authorize: Authorize): void {
     const { members } = this.#parts.replica.store
     const isKnown = members.get(id) !== undefined
-    const objection = isKnown ? this.#objectionToRemoving(memberId(id)) : undefined
-    if (objection !== undefined) done(this.#refuse('remove', objection))
-    else this.#ask({ kind: 'remove', id: memberId(id) }, authorize, done)
+    const rejection = isKnown ? this.#checkRemove(memberId(id)) : undefined
+    if (rejection !== undefined) done(this.#reject('remove', rejection))
+    else this.#propose({ kind: 'remove', id: memberId(id) }, authorize, done)
   }
 
-  /** Authorization needs a majority. It comes after the objections, which explain why there is none. */
-  #ask(request: MemberRequest, authorize: Authorize, done: (answer: MembershipChangeResult) => void): void {
-    const answered = (answer: MemberChangeResult): void => done(this.#told(request, answer))
+  /** Authorization needs a quorum. It runs after the strict checks, whose messages explain a missing quorum. */
+  #propose(request: MemberRequest, authorize: Authorize, done: (result: MembershipChangeResult) => void): void {
+    const onResult = (result: MemberChangeResult): void => done(this.#toApiResult(request, result))
     authorize((refusal) => {
-      if (refusal === undefined) this.#parts.replica.changeMembers(request, answered)
+      if (refusal === undefined) this.#parts.replica.changeMembers(request, onResult)
       else if (refusal === 'denied') done({ ok: false, reason: 'denied' })
       else
         done(
-          this.#refuse(
+          this.#reject(
             request.kind,
-            objectionOf(refusal.condition === 'MUSTER_OVERLOADED' ? refusal.condition : 'MUSTER_TIMEOUT'),
+            rejectionOf(refusal.condition === 'MUSTER_OVERLOADED' ? refusal.condition : 'MUSTER_TIMEOUT'),
           ),
         )
     })
   }
 
-  #told(request: MemberRequest, answer: MemberChangeResult): MembershipChangeResult {
-    if (answer.ok) return answer
-    if ('condition' in answer) return this.#refuse(request.kind, objectionOf(answer.condition))
-    if (answer.refusal === 'lastVoter') return this.#refuse(request.kind, LAST_MEMBER)
-    if (answer.refusal === 'tooManyLearners') {
-      const sentence = `${LEARNERS_MAX} members were added and do not vote yet: start them, or remove them`
-      return this.#refuse(request.kind, unsettled(sentence))
+  #toApiResult(request: MemberRequest, result: MemberChangeResult): MembershipChangeResult {
+    if (result.ok) return result
+    if ('condition' in result) return this.#reject(request.kind, rejectionOf(result.condition))
+    if (result.refusal === 'lastVoter') return this.#reject(request.kind, LAST_MEMBER)
+    if (result.refusal === 'tooManyLearners') {
+      const message = `${LEARNERS_MAX} members were added and do not vote yet: start them, or remove them`
+      return this.#reject(request.kind, unsettledRejection(message))
     }
     assert(
-      answer.refusal !== 'overtaken',
+      result.refusal !== 'overtaken',
       'one that was overtaken is asked for anew (`replica/membership/member-changes.ts`)',
     )
-    return { ok: false, reason: answer.refusal }
+    return { ok: false, reason: result.refusal }
   }
 
-  #refuse(change: MemberRequest['kind'], { sentence, code }: Objection): Failed {
-    this.#parts.log.warn({ change, reason: sentence, code }, 'a membership change failed')
-    return { ok: false, reason: 'failed', why: `${sentence} (${code})` }
+  #reject(change: MemberRequest['kind'], { message, code }: ChangeRejection): FailedChange {
+    this.#parts.log.warn({ change, reason: message, code }, 'a membership change failed')
+    return { ok: false, reason: 'failed', why: `${message} (${code})` }
   }
 
-  #objectionToAdding(): Objection | undefined {
+  #checkAdd(): ChangeRejection | undefined {
     if (!this.#parts.isStrict) return undefined
     const members = this.#parts.replica.store.members.list()
-    const started = members.filter(this.#votes).length
+    const started = members.filter(this.#isVoter).length
     const quorum = Math.floor((members.length + 1) / 2) + 1
-    // From one member to two there is no other way.
-    if (started < quorum && members.length > 1) return this.#waitFor(members)
-    return members.every(({ id }) => this.#isSound(id)) ? undefined : this.#waitFor(members)
+    // A cluster of one is exempt, since it could not grow otherwise.
+    if (started < quorum && members.length > 1) return this.#notReadyRejection(members)
+    return members.every(({ id }) => this.#isStablyConnected(id)) ? undefined : this.#notReadyRejection(members)
   }
 
-  #objectionToRemoving(id: MemberId): Objection | undefined {
+  #checkRemove(id: MemberId): ChangeRejection | undefined {
     const { replica, isStrict } = this.#parts
     if (!isStrict) return undefined
     const others = replica.store.members.list().filter((member) => member.id !== id)
-    const started = others.filter(this.#votes).length
+    const started = others.filter(this.#isVoter).length
     const quorum = Math.floor(others.length / 2) + 1
     if (others.length === 0) return LAST_MEMBER
-    if (started < quorum) return this.#waitFor(others)
-    // One that is down is no part of the majority that works.
+    if (started < quorum) return this.#notReadyRejection(others)
+    // Removing a member that is down cannot reduce the working majority.
     if (id !== replica.id && this.#connectedSinceMs(id) === undefined) return undefined
-    const sound = others.filter((member) => this.#votes(member) && this.#isSound(member.id)).length
-    return sound < quorum ? this.#waitFor(others) : undefined
+    const stableVoters = others.filter((member) => this.#isVoter(member) && this.#isStablyConnected(member.id)).length
+    return stableVoters < quorum ? this.#notReadyRejection(others) : undefined
   }
 
-  /** What has to happen first, of all that these members lack. */
-  #waitFor(members: readonly MemberJson[]): Objection {
-    const lacks = members.flatMap((member) => {
-      const lack = this.#lackOf(member)
-      return lack === undefined ? [] : [`${shownAs(member)} ${lack}`]
+  /** Builds a rejection that lists the problem of each of these members. */
+  #notReadyRejection(members: readonly MemberJson[]): ChangeRejection {
+    const problems = members.flatMap((member) => {
+      const problem = this.#problemOf(member)
+      return problem === undefined ? [] : [`${describeMember(member)} ${problem}`]
     })
-    return unsettled(lacks.join('; '))
+    return unsettledRejection(problems.join('; '))
   }
 
-  #lackOf(member: MemberJson): string | undefined {
+  #problemOf(member: MemberJson): string | undefined {
     const sinceMs = this.#connectedSinceMs(member.id)
     if (member.id !== this.#parts.replica.id && sinceMs === undefined) {
       return member.name === ''
         ? 'was added and has not started: start it, or remove it'
         : 'cannot be reached by the member that was asked: start it, or remove it'
     }
-    if (!this.#votes(member)) return 'does not vote yet: wait until it has caught up'
-    if (this.#isSound(member.id) || sinceMs === undefined) return undefined
-    const leftMs = SOUND_MS - (this.#parts.clock.monotonicMs() - sinceMs)
+    if (!this.#isVoter(member)) return 'does not vote yet: wait until it has caught up'
+    if (this.#isStablyConnected(member.id) || sinceMs === undefined) return undefined
+    const leftMs = STABLE_CONNECTION_MS - (this.#parts.clock.monotonicMs() - sinceMs)
     return `was connected a moment ago: ask again in ${Math.ceil(leftMs / 1000)} s`
   }
 
-  /** A name alone is no vote yet: a member that joins makes it known first (`replica/leader/learner-promotion.ts`). */
-  readonly #votes = ({ id, name }: MemberJson): boolean =>
+  /** A published name does not imply a vote: a joining member publishes it before it is promoted (`replica/leader/learner-promotion.ts`). */
+  readonly #isVoter = ({ id, name }: MemberJson): boolean =>
     name !== '' && this.#parts.replica.members.membership.voters.includes(memberId(id))
 
-  #isSound(id: string): boolean {
+  #isStablyConnected(id: string): boolean {
     const { replica, clock } = this.#parts
     if (id === replica.id) return true
     const sinceMs = this.#connectedSinceMs(id)
-    return sinceMs !== undefined && clock.monotonicMs() - sinceMs >= SOUND_MS
+    return sinceMs !== undefined && clock.monotonicMs() - sinceMs >= STABLE_CONNECTION_MS
   }
 
   #connectedSinceMs(id: string): number | undefined {
@@ -175,21 +175,21 @@ export class MemberChanges implements MemberChangesPort {
   }
 }
 
-type Failed = Extract<MembershipChangeResult, { readonly reason: 'failed' }>
+type FailedChange = Extract<MembershipChangeResult, { readonly reason: 'failed' }>
 
-function unsettled(sentence: string): Objection {
-  return { sentence, code: 'MUSTER_MEMBERS_UNSETTLED' }
+function unsettledRejection(message: string): ChangeRejection {
+  return { message, code: 'MUSTER_MEMBERS_UNSETTLED' }
 }
 
-function objectionOf(code: RequestFailureCode): Objection {
-  if (code === 'MUSTER_OVERLOADED') return { sentence: 'too many membership changes are queued: retry later', code }
+function rejectionOf(code: RequestFailureCode): ChangeRejection {
+  if (code === 'MUSTER_OVERLOADED') return { message: 'too many membership changes are queued: retry later', code }
   return {
-    sentence: 'whether the change was made is not known: look at the list of members before you ask again',
+    message: 'whether the change was made is not known: look at the list of members before you ask again',
     code,
   }
 }
 
-/** One that has not started has no name yet. */
-function shownAs({ id, name, peerURLs }: MemberJson): string {
+/** A member that has not started has no name yet. */
+function describeMember({ id, name, peerURLs }: MemberJson): string {
   return name === '' ? `the member at ${peerURLs.join(', ')} (${id})` : `${name} (${id})`
 }

@@ -1,8 +1,7 @@
 /**
- * What this member tells of itself to whoever looks at the cluster, through any of its members.
+ * Builds this member's status report for the cluster view, and transfers leadership on request.
  *
- * Owns: what of the member's state is told, and giving leadership away when that is asked for. Leaves to others: statistics
- * (`metrics/recent-stats.ts`), and who takes over (the replica).
+ * `metrics/recent-stats.ts` provides the statistics.
  */
 
 import type { DiskUsage } from '../../disk/usage.ts'
@@ -12,11 +11,11 @@ import type { PeerReport, ReportPort } from '../../peer/report.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { RecentStats } from '../metrics/recent-stats.ts'
-import type { Loading } from '../start/loading.ts'
-import { untilLedByAnother } from './leader-transfer.ts'
+import type { StartupProgress } from '../start/startup-progress.ts'
+import { transferLeadership } from './leader-transfer.ts'
 
-/** For another member to be elected, milliseconds. */
-const HAND_OVER_MS_MAX = 2_000
+/** How long to wait for another member to be elected. */
+const TRANSFER_TIMEOUT_MS = 2_000
 
 export interface MemberReporterParts {
   readonly member: MemberPort
@@ -24,7 +23,7 @@ export interface MemberReporterParts {
   readonly figures: RecentStats
   readonly version: string
   readonly data: Pick<DiskUsage, 'space'>
-  readonly loading: Pick<Loading, 'reason'>
+  readonly loading: Pick<StartupProgress, 'reason'>
   readonly isPeerPortOpen: boolean
 }
 
@@ -63,7 +62,7 @@ export class MemberReporter implements ReportPort {
 
   async handOver(): Promise<MemberId | undefined> {
     const { replica } = this.#parts
-    await untilLedByAnother(replica, HAND_OVER_MS_MAX)
+    await transferLeadership(replica, TRANSFER_TIMEOUT_MS)
     const { leader } = replica.roleView
     return leader === replica.id ? undefined : leader
   }

@@ -1,10 +1,9 @@
 /**
- * How a member that was removed from its cluster ends.
+ * Shuts down a member that was removed from its cluster.
  *
- * Owns: when it may, and as what. Clients are sent away at once, and what they asked for is answered: the cluster goes on sending the
- * log for a moment (`removalGraceMs`). But the vote of a removed member may still be needed, for as long as others do not know that
- * the change is committed; so it stays until the cluster has let it go: that is an entry by which a majority knows (`forget`). It
- * hears of that in its log, or from a member that turns it away. Leaves to others: stopping (`member.ts`).
+ * The client listeners close at once. Pending requests still complete, because the cluster keeps sending the log for a moment
+ * (`removalGraceMs`). The member's vote may be needed until the others know that the removal is committed, so it keeps running until a `forget`
+ * entry confirms that. It learns this from its log, or from a peer that rejects its connection.
  */
 import type { Log } from '../../platform/logger.ts'
 import type { MemberId } from '../../raft/types.ts'
@@ -12,73 +11,79 @@ import { memberRemovedRejection } from '../../replica/admission/rejections.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { MemberError } from '../errors.ts'
 
-const LOOK_MS = 50
-/** Whoever waits for the end of the process is told so often why it does not come. Milliseconds. */
-const SAY_MS = 5000
+const POLL_INTERVAL_MS = 50
+/** How often the member logs why it has not exited yet. */
+const LOG_INTERVAL_MS = 5000
 
 export interface RemovalParts {
   readonly replica: Pick<Replica, 'id' | 'members'>
   readonly log: Log
-  /** Whether clients were served. Who removes such a member wants it to end; where it was not, somebody has just started it. */
+  /**
+   * Whether the member serves clients. If so, the operator removed it and expects it to exit. If not, it was just started although it was
+   * removed earlier.
+   */
   isServing(): boolean
-  /** Sends clients away. Resolves when they are gone. */
+  /** Closes the client connections. Resolves when they are closed. */
   closeClients(): Promise<void>
-  /** It may stop: with status 0 where that was asked for, or else with the error that says why it does not run. */
-  over(error: MemberError | undefined): void
+  /**
+   * Called when the member may stop: without an error (status 0) after an expected removal, or with the error that explains why it cannot
+   * run.
+   */
+  exit(error: MemberError | undefined): void
 }
 
 export class Removal {
   readonly #parts: RemovalParts
-  #looking: NodeJS.Timeout | undefined
+  #pollTimer: NodeJS.Timeout | undefined
   #hasBegun = false
-  /** Another member turned this one away. */
-  #isTurnedAway = false
-  #saidMs = 0
+  /** A peer has rejected this member as removed. */
+  #isRejectedByPeer = false
+  #sinceLogMs = 0
 
   constructor(parts: RemovalParts) {
     this.#parts = parts
   }
 
-  /** This member has applied its own removal, or did so in an earlier life. */
-  removed(): void {
+  /** Called when this member has applied its own removal, in this run or an earlier one. */
+  onRemoved(): void {
     this.#begin(undefined)
   }
 
-  /** Another member, `by`, has let this one go: nothing of it is needed any more. */
-  turnedAway(by: MemberId): void {
-    this.#isTurnedAway = true
+  /** Called when the peer `by` rejects this member as removed, which shows that its vote is no longer needed. */
+  onRejectedByPeer(by: MemberId): void {
+    this.#isRejectedByPeer = true
     this.#begin(by)
   }
 
-  /** The process ends for another reason. */
+  /** Called when the process stops for another reason. */
   cancel(): void {
     this.#hasBegun = true
-    clearInterval(this.#looking)
+    clearInterval(this.#pollTimer)
   }
 
-  #begin(says: MemberId | undefined): void {
+  #begin(reportedBy: MemberId | undefined): void {
     if (this.#hasBegun) return
     this.#hasBegun = true
-    const { replica, log, isServing, closeClients, over } = this.#parts
-    const { sentence } = memberRemovedRejection(says)
-    const isAsked = isServing()
-    if (isAsked) log.warn({ member: replica.id }, `${sentence}. It answers what it was asked, and stops`)
+    const { replica, log, isServing, closeClients, exit } = this.#parts
+    const { sentence } = memberRemovedRejection(reportedBy)
+    const wasServing = isServing()
+    if (wasServing) log.warn({ member: replica.id }, `${sentence}. It answers what it was asked, and stops`)
     const closing = closeClients()
-    this.#looking = setInterval(() => {
-      if (!this.#mayGo()) return
-      clearInterval(this.#looking)
-      const error = isAsked ? undefined : new MemberError('MUSTER_MEMBER_REMOVED', sentence)
-      const end = (): void => over(error)
+    this.#pollTimer = setInterval(() => {
+      if (!this.#mayExit()) return
+      clearInterval(this.#pollTimer)
+      const error = wasServing ? undefined : new MemberError('MUSTER_MEMBER_REMOVED', sentence)
+      const end = (): void => exit(error)
       void closing.then(end, end)
-    }, LOOK_MS)
+    }, POLL_INTERVAL_MS)
   }
 
-  #mayGo(): boolean {
+  #mayExit(): boolean {
     const { replica, log } = this.#parts
-    if (this.#isTurnedAway || !replica.members.receivesLog(replica.id)) return true
-    this.#saidMs += LOOK_MS
-    if (this.#saidMs < SAY_MS) return false
-    this.#saidMs = 0
+    if (this.#isRejectedByPeer || !replica.members.receivesLog(replica.id)) return true
+    this.#sinceLogMs += POLL_INTERVAL_MS
+    if (this.#sinceLogMs < LOG_INTERVAL_MS) return false
+    this.#sinceLogMs = 0
     log.warn(
       { member: replica.id },
       'this member was removed, and does not exit yet: it waits until the others can do without its vote. A signal stops it',

@@ -1,4 +1,4 @@
-/** Builds the replica, with the driver that takes it to the disk and the transport that takes it to the other members. */
+/** Builds the replica, with the driver that connects it to the disk and the transport that connects it to the other members. */
 
 import { randomInt } from 'node:crypto'
 import type { PeerOptions } from '../../peer/options.ts'
@@ -13,7 +13,7 @@ import { LEVEL_BASE } from '../../store/commands/feature-level.ts'
 import { StoreError } from '../../store/errors.ts'
 import { systemClock } from '../clock.ts'
 import type { MemberContext } from '../context.ts'
-import type { Health } from '../health/health.ts'
+import type { HealthMonitors } from '../health/health.ts'
 import type { Scrub } from '../health/scrub.ts'
 import type { Telemetry } from '../metrics/telemetry.ts'
 import { timedDisk } from '../metrics/timed-disk.ts'
@@ -29,33 +29,33 @@ export interface Replication {
   readonly driver: Driver
   readonly transport: PeerTransport
   readonly handshakes: Handshakes
-  /** The peer listener has to use the same. */
+  /** The peer listener must use the same options as the transport. */
   readonly peerOptions: PeerOptions
 }
 
-/** Parts that are built after this one. They are asked for only while the member runs. */
-interface Later {
-  health(): Pick<Health, 'space' | 'memory' | 'vitals'>
+/** Getters for components that are built later. They are called only while the member runs. */
+interface LazyParts {
+  health(): Pick<HealthMonitors, 'space' | 'memory' | 'vitals'>
   removal(): Removal
-  scrub(): Pick<Scrub, 'hurry'>
+  scrub(): Pick<Scrub, 'runNow'>
 }
 
-/** @param onFatal hears of a turn that failed. The member has to end then. */
+/** @param onFatal is called when an iteration of the replica loop fails. The member must then stop. */
 export function buildReplication(
-  { config, log, tls, share, id, clusterId, clock, memoryBytes }: MemberContext,
+  { config, log, tls, fileBudget, id, clusterId, clock, memoryBytes }: MemberContext,
   { disk, diskBytes, storeOptions, state: restored }: MemberData,
   telemetry: Pick<Telemetry, 'synced'>,
-  later: Later,
+  lazyParts: LazyParts,
   onFatal: (error: Error) => void,
 ): Replication {
   const driver = new Driver({
     disk: timedDisk(disk, (ms) => {
       telemetry.synced(ms)
-      later.health().space.written()
+      lazyParts.health().space.onWritten()
     }),
-    storeOptions: { ...storeOptions, admitSnapshot: (bytes) => later.health().memory.admitSnapshot(bytes) },
+    storeOptions: { ...storeOptions, admitSnapshot: (bytes) => lazyParts.health().memory.admitSnapshot(bytes) },
     tickMs: tickMsOf(config),
-    opened: () => later.scrub().hurry(),
+    opened: () => lazyParts.scrub().runNow(),
     onFatal: (error) => {
       log.fatal({ err: error }, 'a turn failed: this member stops at once, nothing unsynced was acknowledged')
       onFatal(error)
@@ -65,7 +65,7 @@ export function buildReplication(
   const peerOptions: PeerOptions = {
     identity: handshakes.identity,
     events: {
-      receive: (messages) => replica.receive(later.health().vitals.admit(messages)),
+      receive: (messages) => replica.receive(lazyParts.health().vitals.filterIncoming(messages)),
       unreachable: (remote, unsent) => replica.unreachable(remote, unsent),
       connected: () => replica.connected(),
       gone: (remote) => replica.gone(remote),
@@ -74,13 +74,13 @@ export function buildReplication(
     log,
     clock: systemClock,
     random: Math.random,
-    limits: { ...PEER_LIMITS, connectionsMax: share.peerConnections },
+    limits: { ...PEER_LIMITS, connectionsMax: fileBudget.peerConnections },
     ...(tls.peer === undefined ? {} : { tls: tls.peer }),
   }
   const transport = new PeerTransport({
     ...peerOptions,
     snapshotSource: { open: (offer) => driver.openSnapshot(offer) },
-    removed: (by) => later.removal().turnedAway(by),
+    removed: (by) => lazyParts.removal().onRejectedByPeer(by),
     reached: (other, url) => replica.members.reachedAt(other, url),
   })
   const settings = replicaSettings(config, id, diskBytes, memoryBytes)
@@ -100,14 +100,14 @@ export function buildReplication(
     wake: driver.wake,
     scheduleCommitBroadcast: driver.scheduleCommitBroadcast,
     agreedLevel,
-    hasSpace: () => later.health().vitals.hasSpace(),
-    isDiskShort: () => later.health().space.isShort,
-    checkpointCapacity: () => later.health().space.roomForCheckpoint(),
-    removed: () => later.removal().removed(),
+    hasSpace: () => lazyParts.health().vitals.hasSpace(),
+    isDiskShort: () => lazyParts.health().space.isShort,
+    checkpointCapacity: () => lazyParts.health().space.roomForCheckpoint(),
+    removed: () => lazyParts.removal().onRemoved(),
     rolledBack: (member) =>
       replica.requestFlush(() => {
-        // Each question carries the roster, so the others learn it now.
-        if (member !== id) void later.health().vitals.ask()
+        // Every peer request carries the binding table, so this exchange sends it to the others at once.
+        if (member !== id) void lazyParts.health().vitals.exchangeWithPeers()
         else onFatal(new StoreError('MUSTER_DATA_DAMAGED', `${ROLLED_BACK}. Start it with --damaged-data=rejoin`))
       }),
   })

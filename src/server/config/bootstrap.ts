@@ -1,11 +1,10 @@
 /**
- * Rules on the first start of a member, when there is no data that says which cluster it belongs to.
+ * Checks that `--name`, `--initial-advertise-peer-urls` and `--initial-cluster` agree at the first start of a member.
  *
- * Owns: the agreement of `--name`, `--initial-advertise-peer-urls` and `--initial-cluster`. Kept apart from `checks.ts`
- * because a member with data ignores these options, whatever they say.
+ * These checks are separate from `checks.ts`, because a member with data ignores these options.
  */
 import { CodedError } from '../../platform/coded-error.ts'
-import type { Config, Endpoint } from './config.ts'
+import type { Config, ConfigEndpoint } from './config.ts'
 
 export type BootstrapCode = 'MUSTER_NAME_NOT_IN_CLUSTER' | 'MUSTER_PEER_URLS_MISMATCH' | 'MUSTER_PEER_URL_DUPLICATE'
 
@@ -31,7 +30,7 @@ export function checkBootstrap(config: Config): void {
     )
   }
 
-  const all = initialCluster.flatMap((member) => member.peerUrls.map(comparable))
+  const all = initialCluster.flatMap((member) => member.peerUrls.map(normalizeUrl))
   if (new Set(all).size !== all.length) {
     const text = initialCluster
       .flatMap((member) => member.peerUrls.map((url) => `${member.name}=${url.href}`))
@@ -40,14 +39,14 @@ export function checkBootstrap(config: Config): void {
   }
 
   const advertised = initialAdvertisePeerUrls.map((url) => url.href).join(',')
-  const unadvertised = missingFrom(self.peerUrls, initialAdvertisePeerUrls)
+  const unadvertised = findMissing(self.peerUrls, initialAdvertisePeerUrls)
   if (unadvertised !== undefined) {
     throw new BootstrapError(
       'MUSTER_PEER_URLS_MISMATCH',
       `--initial-cluster has ${name}=${unadvertised.href} but missing from --initial-advertise-peer-urls=${advertised}`,
     )
   }
-  const unlisted = missingFrom(initialAdvertisePeerUrls, self.peerUrls)
+  const unlisted = findMissing(initialAdvertisePeerUrls, self.peerUrls)
   if (unlisted !== undefined) {
     const listed = self.peerUrls.map((url) => `${name}=${url.href}`).join(',')
     throw new BootstrapError(
@@ -57,13 +56,16 @@ export function checkBootstrap(config: Config): void {
   }
 }
 
-function missingFrom(wanted: readonly Endpoint[], present: readonly Endpoint[]): Endpoint | undefined {
-  const known = new Set(present.map(comparable))
-  return wanted.find((url) => !known.has(comparable(url)))
+function findMissing(
+  wanted: readonly ConfigEndpoint[],
+  present: readonly ConfigEndpoint[],
+): ConfigEndpoint | undefined {
+  const known = new Set(present.map(normalizeUrl))
+  return wanted.find((url) => !known.has(normalizeUrl(url)))
 }
 
-/** Names are compared as written, but for `localhost`: asking DNS here would make a start depend on it. */
-function comparable(url: Endpoint): string {
+/** Host names are compared as written, except for `localhost`. Resolving them would make startup depend on DNS. */
+function normalizeUrl(url: ConfigEndpoint): string {
   const host = url.host.toLowerCase()
   return `${url.protocol}://${host === 'localhost' ? '127.0.0.1' : host}:${url.port}`
 }

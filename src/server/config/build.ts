@@ -1,19 +1,16 @@
 /**
- * From the settings to the record `Config`.
- *
- * Owns: which option goes where, and defaults that follow from other options. Leaves to others: reading one value
- * (`settings.ts`), rules (`checks.ts`).
+ * Builds the `Config` record from the settings, including the defaults that derive from other options.
  */
 
-import type { Config, Endpoint, ListenEndpoint, OptionValues, TlsConfig } from './config.ts'
+import type { Config, ConfigEndpoint, ListenEndpoint, OptionValues, TlsConfig } from './config.ts'
 import { FOLDER_KEY } from './config-file.ts'
 import type { Option } from './option.ts'
 import { OPTION_ROWS, OPTIONAL_CLIENT_URL, OPTIONAL_PEER_URL } from './options.ts'
-import { readSetting, type Settings } from './settings.ts'
+import { type OptionSettings, readSetting } from './settings.ts'
 import { listenEndpoints, parseEndpoint } from './urls.ts'
 
 /** Reads every option. Throws a LoadError with one sentence. */
-export function buildConfig(settings: Settings): Config {
+export function buildConfig(settings: OptionSettings): Config {
   const isEmptyList = ({ flag, kind, fallback }: Option): boolean =>
     (kind === 'urls' || kind === 'cluster') && fallback === '' && !settings.has(flag)
   const entries = OPTION_ROWS.map(([key, row]) => [key, isEmptyList(row) ? [] : readSetting(settings, row)])
@@ -21,21 +18,24 @@ export function buildConfig(settings: Settings): Config {
   const { name, initialAdvertisePeerUrls: peerUrls } = values
   const folder = settings.get(FOLDER_KEY)?.text
   const inFolder = folder === undefined ? {} : { folder }
-  // By default it also listens at the old ports, which may be taken.
-  const oldPort = (flag: string, url: string): readonly ListenEndpoint[] =>
+  // By default the member also listens on etcd's legacy ports, if they are free.
+  const legacyListeners = (flag: string, url: string): readonly ListenEndpoint[] =>
     settings.has(flag) ? [] : listenEndpoints(parseEndpoint(url), true)
   return {
     ...values,
     ...inFolder,
     dataDir: values.dataDir || `${name}.etcd`,
-    listenClientUrls: [...listeners(values.listenClientUrls), ...oldPort('listen-client-urls', OPTIONAL_CLIENT_URL)],
-    listenPeerUrls: [...listeners(values.listenPeerUrls), ...oldPort('listen-peer-urls', OPTIONAL_PEER_URL)],
+    listenClientUrls: [
+      ...listeners(values.listenClientUrls),
+      ...legacyListeners('listen-client-urls', OPTIONAL_CLIENT_URL),
+    ],
+    listenPeerUrls: [...listeners(values.listenPeerUrls), ...legacyListeners('listen-peer-urls', OPTIONAL_PEER_URL)],
     listenMetricsUrls: listeners(values.listenMetricsUrls),
     allowInsecureUrls: listeners(values.allowInsecureUrls),
     initialRootTokenHash: values.initialRootTokenHash.toLowerCase(),
     clientTls: { ...clientTls(values), ...inFolder },
     peerTls: { ...peerTls(values), ...inFolder },
-    // As in etcd, the default is this member alone under the URLs that it advertises.
+    // As in etcd, the default is a cluster of only this member, with its advertised URLs.
     initialCluster: settings.has('initial-cluster') ? values.initialCluster : [{ name, peerUrls }],
   }
 }
@@ -68,6 +68,6 @@ function peerTls(values: OptionValues): TlsConfig {
   }
 }
 
-function listeners(endpoints: readonly Endpoint[]): readonly ListenEndpoint[] {
+function listeners(endpoints: readonly ConfigEndpoint[]): readonly ListenEndpoint[] {
   return endpoints.flatMap((endpoint) => listenEndpoints(endpoint, false))
 }

@@ -1,41 +1,41 @@
 /**
- * Rules on settings: the bounds of single ones, and rules that span several.
+ * Validates the options: the bounds of single options, and rules that span several.
  *
- * Owns: the sentences. They are etcd's where it has the rule, since operators and scripts know them. What only matters
- * while there is no data yet is checked by `bootstrap.ts`.
+ * The messages are etcd's where it has the same rule, since operators and scripts know them. `bootstrap.ts` has the checks for the first
+ * start.
  */
-import type { Config, Endpoint } from './config.ts'
+import type { Config, ConfigEndpoint } from './config.ts'
 import { OPTION_ROWS, OPTIONS } from './options.ts'
-import type { Settings } from './settings.ts'
+import type { OptionSettings } from './settings.ts'
 import { parseSwitch } from './switch.ts'
 
 const MEMORY_BYTES_MIN = 128 * 1024 * 1024
 
-/** The first rule that `config` breaks, as a sentence; undefined when all is well. */
-export function brokenRule(config: Config): string | undefined {
+/** Returns the message of the first rule that `config` violates, or undefined if it is valid. */
+export function validateConfig(config: Config): string | undefined {
   return (
-    timingRule(config) ??
-    boundsRule(config) ??
-    memoryRule(config) ??
-    listenRule(config) ??
-    tlsRule(config) ??
-    tokenRule(config)
+    checkTiming(config) ??
+    checkBounds(config) ??
+    checkMemoryLimit(config) ??
+    checkListenUrls(config) ??
+    checkTls(config) ??
+    checkRootToken(config)
   )
 }
 
-/** The first rule that is broken by what was said and what was not, whatever the values; undefined when all is well. */
-export function brokenSettings(settings: Settings): string | undefined {
+/** Checks which flags are set together, before their values are parsed. Returns the first error message, or undefined. */
+export function validateSettings(settings: OptionSettings): string | undefined {
   const bootstrap = ['initial-cluster', 'discovery', 'discovery-srv'].filter((flag) => isGiven(settings, flag))
   if (bootstrap.length > 1) {
     return 'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery" or "discovery-srv"'
   }
   const mode = settings.get('proxy')?.text ?? 'off'
   if (isGiven(settings, 'proxy-connection') && mode === 'off') return '--proxy-connection needs --proxy on, or readonly'
-  const ofMembers = ['require-login', 'enforce-login'].find(
+  const memberOnlyFlag = ['require-login', 'enforce-login'].find(
     (flag) => parseSwitch(settings.get(flag)?.text ?? '') === true,
   )
-  if (ofMembers !== undefined && mode !== 'off')
-    return `--${ofMembers} has no effect on a proxy, which checks no logins: give it to the members instead`
+  if (memberOnlyFlag !== undefined && mode !== 'off')
+    return `--${memberOnlyFlag} has no effect on a proxy, which checks no logins: give it to the members instead`
   const fallback = settings.get('discovery-fallback')?.text ?? OPTIONS.discoveryFallback.fallback
   const mayBeProxy = mode !== 'off' || (isGiven(settings, 'discovery') && fallback === 'proxy')
   if (settings.has('listen-client-urls') && !settings.has('advertise-client-urls') && !mayBeProxy) {
@@ -44,25 +44,25 @@ export function brokenSettings(settings: Settings): string | undefined {
   return undefined
 }
 
-function isGiven(settings: Settings, flag: string): boolean {
+function isGiven(settings: OptionSettings, flag: string): boolean {
   return (settings.get(flag)?.text ?? '') !== ''
 }
 
-function tokenRule({ initialRootTokenHash: hash, enforceLogin }: Config): string | undefined {
+function checkRootToken({ initialRootTokenHash: hash, enforceLogin }: Config): string | undefined {
   if (hash === '' && enforceLogin) return '--enforce-login needs --initial-root-token-hash, or nobody could log in'
   if (hash === '' || /^[0-9a-f]{64}$/.test(hash)) return undefined
   return '--initial-root-token-hash takes the SHA-256 of a token, as 64 hex digits, and not the token itself'
 }
 
-function memoryRule({ memoryLimitBytes: bytes }: Config): string | undefined {
+function checkMemoryLimit({ memoryLimitBytes: bytes }: Config): string | undefined {
   const isTooLittle = bytes > 0 && bytes < MEMORY_BYTES_MIN
   return isTooLittle
     ? `--memory-limit-bytes counts bytes, and must be 0 or at least ${MEMORY_BYTES_MIN} (128 MiB)`
     : undefined
 }
 
-/** Serving without TLS where it was ordered would be worse than not serving. */
-function tlsRule({ listenClientUrls, listenPeerUrls, clientTls, peerTls }: Config): string | undefined {
+/** Serving without TLS where it was requested would be worse than not serving. */
+function checkTls({ listenClientUrls, listenPeerUrls, clientTls, peerTls }: Config): string | undefined {
   for (const { href, protocol } of listenClientUrls) {
     if (protocol !== 'https' || clientTls.auto || (clientTls.certFile !== '' && clientTls.keyFile !== '')) continue
     return `TLS key/cert (--cert-file, --key-file) must be provided for client url ${href} with HTTPS scheme`
@@ -81,7 +81,7 @@ function tlsRule({ listenClientUrls, listenPeerUrls, clientTls, peerTls }: Confi
   return undefined
 }
 
-function timingRule(config: Config): string | undefined {
+function checkTiming(config: Config): string | undefined {
   const { heartbeatIntervalMs: heartbeat, electionTimeoutMs: election } = config
   const electionMax = OPTIONS.electionTimeoutMs.max
   if (heartbeat <= 0) return `--heartbeat-interval must be >0 (set to ${heartbeat}ms)`
@@ -95,7 +95,7 @@ function timingRule(config: Config): string | undefined {
   return undefined
 }
 
-function boundsRule(config: Config): string | undefined {
+function checkBounds(config: Config): string | undefined {
   for (const [key, { flag, min, max, unit }] of OPTION_ROWS) {
     const value = (config as unknown as Readonly<Record<string, unknown>>)[key]
     if (typeof value !== 'number' || min === undefined || max === undefined) continue
@@ -105,10 +105,10 @@ function boundsRule(config: Config): string | undefined {
   return undefined
 }
 
-/** Two listeners cannot share an address; better said here than as a port in use. */
-function listenRule(config: Config): string | undefined {
+/** Two listeners cannot share an address. This message is clearer than a later "address in use" error. */
+function checkListenUrls(config: Config): string | undefined {
   const seen = new Map<string, string>()
-  const groups: readonly (readonly [string, readonly Endpoint[]])[] = [
+  const groups: readonly (readonly [string, readonly ConfigEndpoint[]])[] = [
     ['--listen-client-urls', config.listenClientUrls],
     ['--listen-peer-urls', config.listenPeerUrls],
     ['--listen-metrics-urls', config.listenMetricsUrls],

@@ -1,26 +1,25 @@
 /**
- * The command line of `musterd`: which words are flags, and the text of `--help`.
- *
- * Owns: the commander program made from the table of options. Prints nothing and ends nothing: what to print comes back.
+ * Parses the command line of `musterd` and generates its `--help`, with a commander program built from the option table. It never prints or
+ * exits. The output is returned.
  */
 import { Command, CommanderError, Option as CommanderOption } from 'commander'
-import { type FlagArity, reduceGoFlags } from './go-flags.ts'
+import { type FlagArity, normalizeGoFlags } from './go-flags.ts'
 import { OBSOLETE_FLAGS, obsoleteFlag } from './obsolete.ts'
 import { GROUP_TITLES, type Option } from './option.ts'
 import { OPTION_ROWS } from './options.ts'
 
-/** What the command line asks for. `flags` has the text of every flag that was given; the last one wins, as in Go. */
+/** The parsed command line. `flags` has the text of every flag that was given. If a flag is repeated the last value wins, as in Go. */
 export type CommandLine =
   | { readonly kind: 'run'; readonly flags: ReadonlyMap<string, string>; readonly warnings: readonly string[] }
   | { readonly kind: 'help'; readonly text: string }
   | { readonly kind: 'version' }
-  /** Status 2 for a word that looks like a flag, 1 for a stray word; as etcd does. */
-  | { readonly kind: 'wrong'; readonly status: 1 | 2; readonly message: string }
+  /** Status 2 for an invalid flag and 1 for a positional argument, as in etcd. */
+  | { readonly kind: 'invalid'; readonly status: 1 | 2; readonly message: string }
 
 const HELP_WIDTH = 110
-/** Reads the words after the program's name. */
+/** Parses the arguments after the program's name. */
 export function parseCommandLine(argv: readonly string[]): CommandLine {
-  const { words, stray, problem } = reduceGoFlags(argv, arityOf)
+  const { words, stray, problem } = normalizeGoFlags(argv, arityOf)
   if (words.includes('--help=true') || words.includes('--h=true')) return { kind: 'help', text: helpText() }
   if (words.includes('--version=true')) return { kind: 'version' }
 
@@ -31,10 +30,10 @@ export function parseCommandLine(argv: readonly string[]): CommandLine {
     program.parse(words, { from: 'user' })
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error
-    return { kind: 'wrong', status: 2, message: error.message.replace(/^error: /, '').replace('\n', ' ') }
+    return { kind: 'invalid', status: 2, message: error.message.replace(/^error: /, '').replace('\n', ' ') }
   }
-  if (problem !== undefined) return { kind: 'wrong', status: 2, message: problem }
-  if (stray !== undefined) return { kind: 'wrong', status: 1, message: `'${stray}' is not a valid flag` }
+  if (problem !== undefined) return { kind: 'invalid', status: 2, message: problem }
+  if (stray !== undefined) return { kind: 'invalid', status: 1, message: `'${stray}' is not a valid flag` }
 
   const flags = new Map<string, string>()
   const values = program.opts<Record<string, string>>()
@@ -53,8 +52,8 @@ function helpText(): string {
   return makeProgram().configureHelp({ helpWidth: HELP_WIDTH }).helpInformation()
 }
 
-/** What stands in `--help` and in the reference for a row without a value. */
-export function shownDefault(option: Option): string {
+/** The default of an option as shown in `--help` and in the reference. */
+export function formatDefault(option: Option): string {
   return option.fallbackNote ?? (option.fallback === '' ? 'none' : option.fallback)
 }
 
@@ -86,7 +85,7 @@ function makeProgram(): Command {
 
 function commanderOption(option: Option): CommanderOption {
   const choices = option.choices === undefined ? '' : ` One of ${option.choices.join(', ')}.`
-  const description = `${option.help}${choices} Default: ${shownDefault(option)}.`
+  const description = `${option.help}${choices} Default: ${formatDefault(option)}.`
   return new CommanderOption(`--${option.flag} <${option.placeholder}>`, description).helpGroup(
     GROUP_TITLES[option.group],
   )

@@ -1,14 +1,13 @@
 /**
- * The settings of one member, checked and frozen: what everything past `config/` is given.
- *
- * Owns: the shape. Leaves to others: where the values come from (`load.ts`) and their rules (`checks.ts`).
+ * The validated, frozen configuration of one member, as the rest of the server receives it. `load.ts` loads it and `checks.ts` validates
+ * it.
  */
 
 import type { OPTIONS, OptionKey } from './options.ts'
 import type { CLIENT_TLS_ROWS, PEER_TLS_ROWS } from './rows/security.ts'
 
-/** A URL of ours: scheme, host and port, nothing else. `href` has no trailing slash, and is what members tell others. */
-export interface Endpoint {
+/** A URL with only scheme, host and port. `href` has no trailing slash, and is the form that members advertise. */
+export interface ConfigEndpoint {
   readonly href: string
   readonly protocol: 'http' | 'https'
   /** A name or an address; an IPv6 address without its brackets. */
@@ -16,20 +15,20 @@ export interface Endpoint {
   readonly port: number
 }
 
-/** Where to listen. `host` is always an IP address. Port 0 takes a free one. */
-export interface ListenEndpoint extends Endpoint {
-  /** Nobody asked for it by name: when it is taken or cannot be had, the member goes on without it. */
+/** An address to listen on. `host` is always an IP address. Port 0 picks a free port. */
+export interface ListenEndpoint extends ConfigEndpoint {
+  /** The user did not specify this address, so the member continues without it if it cannot be bound. */
   readonly optional: boolean
 }
 
-/** One member as `--initial-cluster` names it. */
-export interface InitialMember {
+/** One member in `--initial-cluster`. */
+export interface InitialClusterMember {
   readonly name: string
   /** At least one, in the order given. */
-  readonly peerUrls: readonly Endpoint[]
+  readonly peerUrls: readonly ConfigEndpoint[]
 }
 
-/** One side of TLS as the options say it: towards clients, or between members. '' and [] mean not given. */
+/** The TLS options for either client or peer connections. '' and [] mean not set. */
 export interface TlsConfig {
   readonly certFile: string
   readonly keyFile: string
@@ -38,16 +37,16 @@ export interface TlsConfig {
   readonly crlFile: string
   readonly allowedCn: string
   readonly allowedHostname: string
-  /** Serve with a certificate of our own making when `certFile` is not given. */
+  /** Generate a self-signed certificate if `certFile` is not set. */
   readonly auto: boolean
-  /** As given, in Go's names. */
+  /** As given, in Go's naming. */
   readonly cipherSuites: readonly string[]
-  /** `Config.folder`. It has further files that certificates are checked against. */
+  /** The same as `Config.folder`. It holds further files that certificates are checked against. */
   readonly folder?: string | undefined
 }
 
-/** What each kind is read into. */
-export interface ValueOfKind {
+/** The parsed type of each kind of option. */
+export interface OptionValueByKind {
   name: string
   text: string
   output: string
@@ -55,21 +54,21 @@ export interface ValueOfKind {
   integer: number
   switch: boolean
   choice: string
-  urls: readonly Endpoint[]
-  cluster: readonly InitialMember[]
+  urls: readonly ConfigEndpoint[]
+  cluster: readonly InitialClusterMember[]
 }
 
 type Rows = typeof OPTIONS
 
-/** The value of each row in `options.ts`, which says what it is for. An option that is not set has `''`, 0 or an empty list. */
+/** The parsed value of each option in `options.ts`. An option that is not set has `''`, 0 or an empty list. */
 export type OptionValues = {
   readonly [Key in OptionKey]: Rows[Key] extends { readonly choices: readonly (infer Choice)[] }
     ? Choice
-    : ValueOfKind[Rows[Key]['kind']]
+    : OptionValueByKind[Rows[Key]['kind']]
 }
 
-/** What `build.ts` works out from several options, or puts into another form. */
-interface Derived {
+/** The values that `build.ts` derives from several options, or converts to another form. */
+interface DerivedConfig {
   /** The member's folder from `muster init`, if the options come from one. Absolute. */
   readonly folder?: string | undefined
   readonly listenClientUrls: readonly ListenEndpoint[]
@@ -79,8 +78,8 @@ interface Derived {
   readonly peerTls: TlsConfig
 }
 
-/** These are read through `clientTls` and `peerTls`. */
+/** The options that are exposed only through `clientTls` and `peerTls`. */
 type TlsKey = keyof typeof CLIENT_TLS_ROWS | keyof typeof PEER_TLS_ROWS
 
 /** Deep-frozen. `initialCluster` matters only while there is no data: check it then with `checkBootstrap`. */
-export type Config = Omit<OptionValues, keyof Derived | TlsKey> & Derived
+export type Config = Omit<OptionValues, keyof DerivedConfig | TlsKey> & DerivedConfig

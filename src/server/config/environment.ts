@@ -1,32 +1,32 @@
 /**
- * Options from environment variables: `MUSTER_SOME_FLAG`, and `ETCD_SOME_FLAG` where the former is not set.
+ * Reads options from environment variables: `MUSTER_SOME_FLAG`, or `ETCD_SOME_FLAG` if the former is not set.
  *
- * Owns: which variables are ours, and the warnings about those that nobody knows. Empty variables count as not set.
+ * Empty variables count as not set. Unknown variables with these prefixes cause a warning.
  */
 import { OBSOLETE_FLAGS } from './obsolete.ts'
 import { variableOf } from './option.ts'
 import { OPTION_ROWS } from './options.ts'
 
-/** What the environment says of one flag. */
+/** The variable that sets one flag, and its value. */
 export interface VariableSetting {
   readonly variable: string
   readonly text: string
 }
 
-/** By flag. Both maps are in the order of the tables. */
+/** The settings are keyed by flag, in the order of the option tables. */
 export interface EnvironmentSettings {
   readonly settings: ReadonlyMap<string, VariableSetting>
   readonly warnings: readonly string[]
 }
 
-export type Environment = Readonly<Record<string, string | undefined>>
+export type EnvironmentVariables = Readonly<Record<string, string | undefined>>
 
 const PREFIXES = ['MUSTER_', 'ETCD_'] as const
-/** What `muster`, the tool, and clients of etcd read: one environment may serve them and a member. */
-const OF_OTHER_PROGRAMS =
+/** Variables of the `muster` CLI and of etcd clients. They cause no warning, since those programs may share an environment with a member. */
+const CLIENT_VARIABLES =
   /^(MUSTER_(ENDPOINTS|CONNECTION|USERNAME|PASSWORD_FILE|TOKEN|TOKEN_FILE|CACERT|CERT|KEY|RUNTIME_DIR|(LOCK|ELECT|SERVICE)\w*)|ETCD_(MACHINES|HOST|WATCH_\w+))$/
 
-export function readEnvironment(env: Environment): EnvironmentSettings {
+export function readEnvironment(env: EnvironmentVariables): EnvironmentSettings {
   const settings = new Map<string, VariableSetting>()
   const known = new Set<string>()
   const quoted: string[] = []
@@ -46,11 +46,11 @@ export function readEnvironment(env: Environment): EnvironmentSettings {
   return { settings, warnings: [...warnings, ...unknownVariables(env, known)] }
 }
 
-/** Without the values: a variable that is not ours may hold a secret. */
-function unknownVariables(env: Environment, known: ReadonlySet<string>): readonly string[] {
+/** The warnings omit the values, since an unknown variable may hold a secret. */
+function unknownVariables(env: EnvironmentVariables, known: ReadonlySet<string>): readonly string[] {
   return Object.keys(env)
     .filter((name) => PREFIXES.some((prefix) => name.startsWith(prefix)) && !known.has(name) && env[name] !== '')
-    .filter((name) => !OF_OTHER_PROGRAMS.test(name))
+    .filter((name) => !CLIENT_VARIABLES.test(name))
     .sort()
     .map((name) => `unrecognized environment variable ${name}`)
 }

@@ -1,23 +1,22 @@
 /**
- * Flags as Go programs take them, so that old command lines work: `-name x`, `-name=x`, `--name x`, `--name=x`.
+ * Accepts flags in the syntax of Go's `flag` package, so that old command lines work: `-name x`, `-name=x`, `--name x`, `--name=x`.
  *
- * Owns: the grammar of Go's `flag` package, reduced to one form (`--flag=value`, or `--flag` alone) that commander parses.
- * Leaves to others: which flags exist beyond their arity, and what the values mean.
+ * They are normalized to one form that commander parses: `--flag=value`, or `--flag` alone.
  */
 import { parseSwitch } from './switch.ts'
 
-/** How many words a flag takes: `value` takes the next word when there is no `=`, `switch` never does. */
+/** Whether a flag takes an argument. `value` takes the next word when there is no `=`, and `switch` never does. */
 export type FlagArity = 'value' | 'switch' | 'unknown'
 
-/** `stray` is the first word that is no flag; Go stops there. `problem` is a sentence about the word that broke the rules. */
+/** `stray` is the first word that is not a flag, where Go stops parsing. `problem` is the message for a syntax error. */
 export interface GoFlags {
   readonly words: readonly string[]
   readonly stray: string | undefined
   readonly problem: string | undefined
 }
 
-/** Reduces `argv` (without program name) to words of one form. Switches become `--flag=true` or `--flag=false`. */
-export function reduceGoFlags(argv: readonly string[], arityOf: (flag: string) => FlagArity): GoFlags {
+/** Normalizes `argv` (without the program name). Switches become `--flag=true` or `--flag=false`. */
+export function normalizeGoFlags(argv: readonly string[], arityOf: (flag: string) => FlagArity): GoFlags {
   const words: string[] = []
   for (let at = 0; at < argv.length; at++) {
     const word = argv[at] ?? ''

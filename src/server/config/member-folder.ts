@@ -1,4 +1,4 @@
-/** The files of a member's folder beside its options, as `muster init`, a restore and the member share them. */
+/** The files in a member's folder other than its options. `muster init`, a restore and the member all use them. */
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ifMissing, replaceFile } from '../../platform/replace-file.ts'
@@ -10,27 +10,30 @@ export const FolderFile = {
   ca: 'ca.pem',
   peerRules: 'peers.json',
   rootToken: 'root-token.json',
-  /** Written on the member's machine. It holds the cluster's token, so it does not count for another cluster. */
+  /**
+   * Marks that the cluster has been bootstrapped. It is written on the member's machine and holds the cluster token, so it does not apply
+   * to another cluster.
+   */
   founded: 'founded',
 } as const
 
-/** Which certificates of the peer CA do not open the peer port. */
+/** Restrictions on which certificates from the peer CA are accepted on the peer port. */
 export interface PeerRules {
-  /** By the name of a removed member: certificates whose validity begins up to this time, ISO 8601. */
+  /** Keyed by the name of a removed member. Its certificates whose validity begins at or before this time (ISO 8601) are revoked. */
   readonly revoked: Readonly<Record<string, string>>
-  /** PEM. Where the CA is an intermediate, only these may have signed. Its root signs for others too. */
+  /** The only accepted issuers, in PEM. Needed when the CA is an intermediate, whose root also signs for other uses. */
   readonly issuers?: readonly string[] | undefined
 }
 
 /** The token in the administrator's connection file. */
 export interface RootToken {
   readonly hash: string
-  /** When it was found there; 0: not known. */
+  /** When the token was found in that file. 0 if unknown. */
   readonly sinceMs: number
 }
 
 /** @throws RangeError */
-export async function rootTokenOf({ folder, initialRootTokenHash }: Config): Promise<RootToken> {
+export async function readRootToken({ folder, initialRootTokenHash }: Config): Promise<RootToken> {
   const path = join(folder ?? '', FolderFile.rootToken)
   const bytes = folder === undefined ? undefined : await readBytesAsync(path).catch(ifMissing)
   if (bytes === undefined) return { hash: initialRootTokenHash, sinceMs: 0 }
@@ -38,25 +41,25 @@ export async function rootTokenOf({ folder, initialRootTokenHash }: Config): Pro
     const { hash, sinceMs } = JSON.parse(decodeText(bytes)) as RootToken
     if (/^[0-9a-f]{64}$/.test(hash) && Number.isSafeInteger(sinceMs)) return { hash, sinceMs }
   } catch {
-    // Told below.
+    // Reported below.
   }
   throw new RangeError(`${path} is damaged: run muster init, and copy the folder again`)
 }
 
-/** Whether this folder has belonged to data before. */
-export async function isFounded({ folder, initialClusterToken }: Config): Promise<boolean> {
+/** Whether this folder's cluster has been bootstrapped before. */
+export async function isBootstrapped({ folder, initialClusterToken }: Config): Promise<boolean> {
   if (folder === undefined) return false
   const bytes = await readBytesAsync(join(folder, FolderFile.founded)).catch(ifMissing)
   return bytes?.toString().trim() === initialClusterToken
 }
 
-/** False: it cannot be noted, as in a read-only mount. */
-export async function noteFounded(config: Config): Promise<boolean> {
+/** Returns false if the marker cannot be written, as on a read-only mount. */
+export async function markBootstrapped(config: Config): Promise<boolean> {
   const { folder, initialClusterToken } = config
   if (folder === undefined) return false
   try {
-    if (await isFounded(config)) return true
-    // Root may restore for the member's user.
+    if (await isBootstrapped(config)) return true
+    // Give the file the folder's owner, since root may run a restore on behalf of the member's user.
     const { uid, gid } = await stat(folder)
     await replaceFile(join(folder, FolderFile.founded), `${initialClusterToken}\n`, {
       isInternal: true,

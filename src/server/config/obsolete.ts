@@ -1,20 +1,22 @@
 /**
- * Flags of etcd 0.4, 2.3, 3.4 and 3.5 that are not options of ours: what each of them meets.
+ * The flags of etcd 0.4, 2.3, 3.4 and 3.5 that muster does not have, and how each is handled:
  *
- * Owns: the list, with a reason for each. Five fates: *ignored* with a warning, since what it asks for is done anyway or
- * concerns nothing that muster has; *renamed* to an option of ours with the same meaning, and *translated* to options of ours
- * in another form, both with a warning; *file*: names a file of options; *refused*, where going on without it would do harm.
+ * - `ignored`, with a warning: muster does it anyway, or lacks the feature.
+ * - `renamed`, with a warning: muster has an option with the same meaning.
+ * - `translated`, with a warning: it maps to muster's options in another form.
+ * - `file`: it names a config file.
+ * - `refused`: continuing without it would do harm.
  */
 
 export interface ObsoleteFlag {
   readonly flag: string
-  readonly fate: 'ignored' | 'renamed' | 'translated' | 'file' | 'refused'
-  /** Takes no value of its own: `--flag` or `--flag=true`. */
+  readonly handling: 'ignored' | 'renamed' | 'translated' | 'file' | 'refused'
+  /** The flag takes no separate argument: `--flag` or `--flag=true`. */
   readonly boolean: boolean
-  /** For `renamed`: the flag of ours. For others: what to know. */
+  /** For `renamed`, the new flag. Otherwise an explanation for the user. */
   readonly note: string
-  /** For `refused`: values that ask for nothing, and so are ignored like an empty one. */
-  readonly neutral: readonly string[]
+  /** For `refused`: values that change nothing, and so are ignored like an empty value. */
+  readonly harmlessValues: readonly string[]
 }
 
 const V3 = 'it concerns the v3 API, which muster does not have'
@@ -121,7 +123,7 @@ const files: readonly (readonly [string, string])[] = [
 ]
 
 const SECOND_CLUSTER = 'going on would found a second cluster beside theirs: name all members with --initial-cluster'
-const refused: readonly (readonly [flag: string, note: string, neutral: readonly string[]])[] = [
+const refused: readonly (readonly [flag: string, note: string, harmlessValues: readonly string[]])[] = [
   ['peers', SECOND_CLUSTER, []],
   ['peers-file', SECOND_CLUSTER, []],
   ['tls-min-version', 'muster always accepts TLS 1.2 and 1.3', ['TLS1.2']],
@@ -130,12 +132,12 @@ const refused: readonly (readonly [flag: string, note: string, neutral: readonly
 
 function row(
   flag: string,
-  fate: ObsoleteFlag['fate'],
+  handling: ObsoleteFlag['handling'],
   boolean: boolean,
   note: string,
-  neutral: readonly string[] = [],
+  harmlessValues: readonly string[] = [],
 ) {
-  return { flag, fate, boolean, note, neutral }
+  return { flag, handling, boolean, note, harmlessValues }
 }
 
 export const OBSOLETE_FLAGS: readonly ObsoleteFlag[] = [
@@ -144,7 +146,7 @@ export const OBSOLETE_FLAGS: readonly ObsoleteFlag[] = [
   ...renamed.map(([flag, note]) => row(flag, 'renamed', false, note)),
   ...translated.map(([flag, boolean, note]) => row(flag, 'translated', boolean, note)),
   ...files.map(([flag, note]) => row(flag, 'file', false, note)),
-  ...refused.map(([flag, note, neutral]) => row(flag, 'refused', false, note, neutral)),
+  ...refused.map(([flag, note, harmlessValues]) => row(flag, 'refused', false, note, harmlessValues)),
 ]
 
 const BY_FLAG = new Map(OBSOLETE_FLAGS.map((one) => [one.flag, one]))

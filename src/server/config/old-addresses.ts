@@ -1,12 +1,12 @@
 /**
- * Addresses as etcd before 2.0 took them: `-addr HOST:PORT`, `-bind-addr HOST[:PORT]`, and the same for members.
+ * Translates the address flags of etcd before 2.0 into URLs: `-addr HOST:PORT`, `-bind-addr HOST[:PORT]`, and their `-peer-` equivalents.
  *
- * Owns: from those to URLs. As in 0.4, who says only where it is to be reached listens on all addresses at that port: inside
- * a container the one it is reached at is somebody else's. An address of loopback stays on loopback.
+ * As in 0.4, if only the advertised address is given, the member listens on all addresses at that port, because inside a container the
+ * advertised address is not a local one. A loopback address stays on loopback.
  */
-import type { Setting } from './settings.ts'
+import type { OptionSetting } from './settings.ts'
 
-interface Side {
+interface LegacyAddressFlags {
   readonly addr: string
   readonly bind: string
   readonly advertise: string
@@ -15,7 +15,7 @@ interface Side {
   readonly port: string
 }
 
-const SIDES: readonly Side[] = [
+const LEGACY_FLAGS: readonly LegacyAddressFlags[] = [
   {
     addr: 'addr',
     bind: 'bind-addr',
@@ -35,22 +35,22 @@ const SIDES: readonly Side[] = [
 ]
 
 const LOOPBACK = /^(127\.[0-9.]+|localhost|\[::1\])$/
-const ANYWHERE = /^(0\.0\.0\.0|\[::\]|)$/
+const WILDCARD_ADDRESS = /^(0\.0\.0\.0|\[::\]|)$/
 
 /** Replaces the old settings by new ones, where the new ones were not given. */
-export function translateAddresses(settings: Map<string, Setting>): void {
-  for (const side of SIDES) {
-    const addr = given(settings, side.addr)
-    const bind = given(settings, side.bind)
+export function translateAddresses(settings: Map<string, OptionSetting>): void {
+  for (const side of LEGACY_FLAGS) {
+    const addr = nonEmptySetting(settings, side.addr)
+    const bind = nonEmptySetting(settings, side.bind)
     settings.delete(side.addr)
     settings.delete(side.bind)
     const source = addr ?? bind
     if (source === undefined) continue
     const scheme = settings.has(side.certFile) ? 'https' : 'http'
-    const [host, port] = split(addr?.text ?? '', side.port)
-    const [bindHost, bindPort] = split(bind?.text ?? '', port)
+    const [host, port] = splitHostPort(addr?.text ?? '', side.port)
+    const [bindHost, bindPort] = splitHostPort(bind?.text ?? '', port)
     const listenHost = bind !== undefined && bindHost !== '' ? bindHost : LOOPBACK.test(host) ? host : '0.0.0.0'
-    const advertiseHost = addr !== undefined ? host : ANYWHERE.test(bindHost) ? 'localhost' : bindHost
+    const advertiseHost = addr !== undefined ? host : WILDCARD_ADDRESS.test(bindHost) ? 'localhost' : bindHost
     const advertise = `${scheme}://${advertiseHost}:${addr !== undefined ? port : bindPort}`
     if (!settings.has(side.advertise)) settings.set(side.advertise, { ...source, text: advertise })
     const listen = `${scheme}://${listenHost}:${bindPort}`
@@ -58,14 +58,14 @@ export function translateAddresses(settings: Map<string, Setting>): void {
   }
 }
 
-/** An empty one asks for nothing. */
-function given(settings: ReadonlyMap<string, Setting>, flag: string): Setting | undefined {
+/** An empty value counts as not set. */
+function nonEmptySetting(settings: ReadonlyMap<string, OptionSetting>, flag: string): OptionSetting | undefined {
   const setting = settings.get(flag)
   return setting?.text === '' ? undefined : setting
 }
 
-/** Host and port; a scheme is dropped, and a port that is missing is `port`. */
-function split(text: string, port: string): readonly [string, string] {
+/** Drops any scheme. `port` is the default if the text has none. */
+function splitHostPort(text: string, port: string): readonly [string, string] {
   const bare = text.replace(/^[a-z]+:\/\//i, '').replace(/\/$/, '')
   const at = bare.lastIndexOf(':')
   return at < 0 || bare.endsWith(']') ? [bare, port] : [bare.slice(0, at), bare.slice(at + 1)]

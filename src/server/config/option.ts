@@ -1,7 +1,6 @@
 /**
- * What a row of the table of options says.
- *
- * Owns: the shape of a row, and how variables are named. The rows are in `rows/`, the table in `options.ts`.
+ * The type of a row in the option table, and the naming of environment variables. The rows are in `rows/`, and the table is in
+ * `options.ts`.
  */
 
 /** How the text of a value is read; see `values.ts`. */
@@ -25,9 +24,9 @@ export const GROUP_TITLES = {
 } as const
 export type OptionGroup = keyof typeof GROUP_TITLES
 
-/** One option. `fallback` is the default as one would type it, and is read like any other value. */
+/** One option. `fallback` is the default as a user would type it, and is parsed like any other value. */
 export interface Option {
-  /** Without dashes. The variables follow from it: `MUSTER_` or `ETCD_`, then upper case with underscores. */
+  /** Without dashes. The environment variables derive from it: `MUSTER_` or `ETCD_`, then upper case with underscores. */
   readonly flag: string
   readonly kind: OptionKind
   readonly group: OptionGroup
@@ -35,19 +34,19 @@ export interface Option {
   readonly placeholder: string
   /** Unit of a number. */
   readonly unit?: 'milliseconds' | 'entries' | 'events' | 'bytes' | 'connections' | 'watchers' | 'requests'
-  /** Empty: not set. */
+  /** The default value. Empty means not set. */
   readonly fallback: string
-  /** Shown instead of `fallback` where the default follows from other options. */
+  /** Shown instead of `fallback` if the default depends on other options. */
   readonly fallbackNote?: string
-  /** Bounds of a number, both allowed. */
+  /** The inclusive bounds of a number. */
   readonly min?: number
   readonly max?: number
   readonly choices?: readonly string[]
-  /** Other words for a choice, understood for the sake of old command lines. */
+  /** Alternative spellings of choices, accepted for old command lines. */
   readonly aliases?: Readonly<Record<string, string>>
   /** All members must agree, and the peer handshake refuses those that do not. */
   readonly isClusterWide?: true
-  /** What it is for, and what goes wrong at either end. Full sentences. */
+  /** The purpose of the option, and the effects of a value that is too low or too high. Full sentences. */
   readonly help: string
 }
 

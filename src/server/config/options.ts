@@ -1,8 +1,7 @@
 /**
- * The table of options: one row each, and the only place where a flag, its default, bounds and meaning are written.
+ * The option table, with one row for each option. It is the only definition of a flag, its default, its bounds and its help text.
  *
- * Owns: putting the groups of rows together. Command line, environment, `--help` and `docs/options.md` are made from them, so
- * they cannot drift. Leaves to others: reading values (`values.ts`), rules that span options (`checks.ts`).
+ * The command line, the environment variables, `--help` and `docs/options.md` are generated from it, so they cannot drift apart.
  */
 
 import type { Option, OptionGroup } from './option.ts'
@@ -40,20 +39,20 @@ export type OptionKey = keyof typeof OPTIONS
 /** The rows with their keys, in the order of the table. */
 export const OPTION_ROWS: readonly (readonly [OptionKey, Option])[] = Object.entries(OPTIONS) as [OptionKey, Option][]
 
-/** Where the default listeners also listen when nobody else does: the ports of etcd before 2.0. */
+/** The ports of etcd before 2.0. The default listeners also bind them if they are free. */
 export const OPTIONAL_CLIENT_URL = 'http://localhost:4001'
 export const OPTIONAL_PEER_URL = 'http://localhost:7001'
 
-const PROTECTING_GROUPS: readonly OptionGroup[] = ['Access', 'Client TLS', 'Peer TLS']
+const SECURITY_GROUPS: readonly OptionGroup[] = ['Access', 'Client TLS', 'Peer TLS']
 
-/** Whether this value keeps somebody out, so that it must never be ignored. */
-export function asksForProtection(flag: string, text: string): boolean {
+/** Whether this value restricts access, and so must never be ignored. */
+export function isSecuritySetting(flag: string, text: string): boolean {
   if (text === '' || flag === 'allow-insecure-urls') return false
   if (flag === 'proxy') return text === 'readonly'
   if (flag === 'console') return text !== 'on'
   if (flag === 'host-whitelist') return text !== '*'
   if (flag === 'tls-min-version') return text !== 'TLS1.2'
   if (flag === 'ca-file' || flag === 'peer-ca-file') return true
-  const isProtecting = OPTION_ROWS.some(([, row]) => row.flag === flag && PROTECTING_GROUPS.includes(row.group))
-  return isProtecting && parseSwitch(text) !== false
+  const isInSecurityGroup = OPTION_ROWS.some(([, row]) => row.flag === flag && SECURITY_GROUPS.includes(row.group))
+  return isInSecurityGroup && parseSwitch(text) !== false
 }

@@ -1,25 +1,23 @@
 /**
- * What was said of each flag, wherever it was said: command line, environment, file.
- *
- * Owns: reading one value, and the sentence when that fails. Leaves to others: who comes before whom (`load.ts`).
+ * The unparsed value of each flag with its source (command line, environment or file), and the parsing of one such value.
  */
 
-import type { ValueOfKind } from './config.ts'
+import type { OptionValueByKind } from './config.ts'
 import type { Option, OptionKind } from './option.ts'
 import { parseValue } from './values.ts'
 
-/** Where a value came from, for the sentence that says what is wrong with it. */
-export interface Setting {
+/** An unparsed value and its source, which error messages name. */
+export interface OptionSetting {
   readonly text: string
-  /** As it stands in a sentence: `flag --name`, `ETCD_NAME`, `name in /etc/etcd.conf`. */
+  /** As it appears in a message: `flag --name`, `ETCD_NAME`, `name in /etc/etcd.conf`. */
   readonly source: string
   readonly fromFlag: boolean
 }
 
-/** By flag. */
-export type Settings = ReadonlyMap<string, Setting>
+/** Keyed by flag. */
+export type OptionSettings = ReadonlyMap<string, OptionSetting>
 
-/** Ends the loading with a sentence. Status 2 for a slip on the command line, as Go programs do; 1 for all else. */
+/** Aborts loading with a message. The status is 2 for a command-line error, as in Go programs, and 1 otherwise. */
 export class LoadError extends Error {
   readonly exitCode: 1 | 2
 
@@ -29,20 +27,20 @@ export class LoadError extends Error {
   }
 }
 
-/** What no path, name or token begins or ends with: blanks, and the line ends that Windows leaves in a file of variables. */
-function trimmed(text: string): string {
+/** Trims whitespace and control characters, such as Windows line endings in an env file. No path, name or token begins or ends with those. */
+function trimValue(text: string): string {
   return text.replace(/^[\s\p{Cc}]+|[\s\p{Cc}]+$/gu, '')
 }
 
 /** The value of one option, from the setting or the default. Throws a LoadError. */
 export function readSetting<K extends OptionKind>(
-  settings: Settings,
+  settings: OptionSettings,
   option: Option & { readonly kind: K },
-): ValueOfKind[K] {
+): OptionValueByKind[K] {
   const setting = settings.get(option.flag)
   if (setting === undefined) return parseValue(option, option.fallback)
   try {
-    return parseValue(option, trimmed(setting.text))
+    return parseValue(option, trimValue(setting.text))
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
     const message = `invalid value "${setting.text}" for ${setting.source}: ${error.message}`

@@ -1,21 +1,23 @@
 /**
- * From the text of a value to the value, by the kind of the option.
+ * Parses the text of a value according to the kind of its option.
  *
- * Owns: the grammar of each kind and what is wanted when it is not met. Bounds are checked later (`checks.ts`), so that a
- * number out of bounds is reported like the other rules of the cluster and not like a slip of the keyboard.
+ * Bounds are checked later (`checks.ts`), so that a number out of range is reported as a validation error and not as a syntax error.
  */
 import { parseDurationMs } from '../../platform/duration.ts'
-import type { Endpoint, InitialMember, ValueOfKind } from './config.ts'
+import type { ConfigEndpoint, InitialClusterMember, OptionValueByKind } from './config.ts'
 import type { Option, OptionKind } from './option.ts'
 import { parseSwitch } from './switch.ts'
 import { parseEndpoint, parseEndpoints } from './urls.ts'
 
-/** Reads `text` as the kind of `option` says. Throws a RangeError whose message says what is wanted. */
-export function parseValue<K extends OptionKind>(option: Option & { readonly kind: K }, text: string): ValueOfKind[K] {
+/** Parses `text` as the kind of `option`. Throws a RangeError whose message describes the expected form. */
+export function parseValue<K extends OptionKind>(
+  option: Option & { readonly kind: K },
+  text: string,
+): OptionValueByKind[K] {
   return PARSERS[option.kind](text, option)
 }
 
-const PARSERS: { readonly [K in OptionKind]: (text: string, option: Option) => ValueOfKind[K] } = {
+const PARSERS: { readonly [K in OptionKind]: (text: string, option: Option) => OptionValueByKind[K] } = {
   name: parseName,
   text: (text) => text,
   output: parseOutput,
@@ -27,7 +29,7 @@ const PARSERS: { readonly [K in OptionKind]: (text: string, option: Option) => V
   cluster: (text) => parseCluster(text),
 }
 
-/** Blanks at the ends do not count: they do not in `--initial-cluster` either, where names are told apart. */
+/** Trims the name, as `--initial-cluster` does for the names that it is compared with. */
 function parseName(text: string): string {
   const name = text.trim()
   if (!/^[^=,\p{Cc}]{1,256}$/u.test(name)) {
@@ -36,7 +38,7 @@ function parseName(text: string): string {
   return name
 }
 
-/** Of several places the first counts. The journal reads standard error. */
+/** Only the first of several outputs is used. The systemd journal reads standard error. */
 function parseOutput(text: string): string {
   const [first = ''] = parseList(text)
   return first === '' || first === 'default' || first === 'systemd/journal' ? 'stderr' : first
@@ -72,8 +74,8 @@ function parseChoice(text: string, option: Option): string {
 }
 
 /** `a=http://h:1,b=http://h:2,a=http://h:3`, the members in the order in which they are first named. */
-export function parseCluster(text: string): readonly InitialMember[] {
-  const members = new Map<string, Endpoint[]>()
+export function parseCluster(text: string): readonly InitialClusterMember[] {
+  const members = new Map<string, ConfigEndpoint[]>()
   for (const part of text.split(',')) {
     // Generated lists end with a comma.
     if (part.trim() === '') continue

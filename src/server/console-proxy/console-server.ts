@@ -1,8 +1,8 @@
 /**
- * The web console on its own: for an etcd that has none, or for several clusters at once.
+ * A standalone server for the web console, for an etcd that has no console or for several clusters at once.
  *
- * Owns: which requests it takes, and from whom. Leaves to others: the pages (`http/muster/console.ts`), one request on its way to a member
- * (`upstream-cluster.ts`), who may do what: that is for the clusters to say.
+ * It checks the host and origin of each request, and leaves authorization to the clusters. `http/muster/console.ts` serves the pages, and
+ * `upstream-cluster.ts` forwards API requests.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -17,17 +17,17 @@ import { send, sendEarly, sendNotFound, TEXT_PAIRS } from '../../http/response/s
 import { baseApp } from '../../http/routing/base-app.ts'
 import type { Log } from '../../platform/logger.ts'
 import { collectBody } from '../proxy/body.ts'
-import { UpstreamCluster, type UpstreamTlsTexts } from './upstream-cluster.ts'
+import { UpstreamCluster, type UpstreamTlsPem } from './upstream-cluster.ts'
 
-/** People look at it, and each tab has a few watches. */
+/** The clients are browsers, and each tab holds a few watches. */
 const LIMITS = { ...HTTP_LIMITS, connectionsMax: 1_000 }
 const CLUSTERS = '/clusters/'
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 export interface ConsoleCluster {
-  /** Shown, and a part of addresses. Unlike any other's. */
+  /** A unique name, which is displayed and used in URLs. */
   readonly name: string
-  /** Client URLs, which are asked in this order. */
+  /** Client URLs, which are tried in this order. */
   readonly endpoints: readonly string[]
 }
 
@@ -35,14 +35,14 @@ export interface ConsoleServerOptions {
   readonly clusters: readonly ConsoleCluster[]
   /** Where `npm run build` puts the pages. */
   readonly folder: string
-  readonly tls: UpstreamTlsTexts
+  readonly tls: UpstreamTlsPem
   readonly log: Log
 }
 
-/** Serves the console and, below `/clusters/NAME/`, what its pages ask of each cluster. */
+/** Serves the console, and proxies its API requests to each cluster below `/clusters/NAME/`. */
 export class ConsoleServer {
   readonly #clusters: ReadonlyMap<string, UpstreamCluster>
-  readonly #held = new SharedLimit(LIMITS.bodiesBytesMax)
+  readonly #bodyBytes = new SharedLimit(LIMITS.bodiesBytesMax)
   readonly #log: Log
   readonly #app = baseApp()
   #listeners: Listeners | undefined
@@ -55,26 +55,26 @@ export class ConsoleServer {
     this.#app.register(consoleRoutes, {
       mode: 'on',
       folder,
-      // As the pages see it from `/muster/console/`, also behind a proxy that puts a path in front.
+      // Relative to `/muster/console/`, so that it also works behind a proxy that adds a path prefix.
       clusters: clusters.map(({ name }) => ({ name, base: `../..${CLUSTERS}${encodeURIComponent(name)}/` })),
     })
   }
 
   /**
-   * Listens at one address.
-   * @param names under which it may be asked for, beside those of this machine. With `*`: any.
-   * @returns where it is, with the true port. @throws Error of the system, when the address cannot be had.
+   * Listens on one address.
+   * @param names the host names to accept, in addition to this machine's own. `*` accepts any.
+   * @returns the URL, with the port that was bound. @throws the system's error if the address cannot be bound.
    */
   async listen(host: string, port: number, names: readonly string[] = []): Promise<URL> {
     await this.#app.ready()
-    const hosts = [...ownNames(host), ...names]
+    const hosts = [...ownHostNames(host), ...names]
     const listener = withHostCheck(hosts, (request, response) => this.#serve(request, response, hosts))
     this.#listeners = new Listeners({ listener, limits: LIMITS, log: this.#log })
     await this.#listeners.listen([new URL(`http://${host.includes(':') ? `[${host}]` : host}:${port}`)])
     return this.#listeners.addresses()[0] as URL
   }
 
-  /** Ends everything at once: whoever looks is told that the server does not answer, and goes on when it is there again. */
+  /** Closes all connections at once. Open pages report that the server is unreachable, and resume when it is back. */
   async close(): Promise<void> {
     await this.#listeners?.close(0)
     await Promise.all([...this.#clusters.values()].map((cluster) => cluster.close()))
@@ -87,7 +87,7 @@ export class ConsoleServer {
       this.#app.routing(request, response)
       return
     }
-    if (!isOfOurPages(request, hosts)) {
+    if (!isAllowedOrigin(request, hosts)) {
       sendEarly(response, 403, TEXT_PAIRS, 'only pages of this console may ask for this\n')
       return
     }
@@ -98,48 +98,48 @@ export class ConsoleServer {
       return
     }
     request.url = rest
-    this.#pass(cluster, request, response)
+    this.#forward(cluster, request, response)
   }
 
-  #pass(cluster: UpstreamCluster, request: IncomingMessage, response: ServerResponse): void {
-    collectBody(request, LIMITS.bodyBytesMax, this.#held, (answer) => {
-      if ('fault' in answer) {
+  #forward(cluster: UpstreamCluster, request: IncomingMessage, response: ServerResponse): void {
+    collectBody(request, LIMITS.bodyBytesMax, this.#bodyBytes, (result) => {
+      if ('fault' in result) {
         const [status, why] =
-          answer.fault === 'too large'
+          result.fault === 'too large'
             ? [413, `the body of this request is too large: at most ${LIMITS.bodyBytesMax} bytes are allowed`]
             : [503, 'too many request bodies at a time (bodiesBytesMax reached): try again shortly']
         send(response, status, TEXT_PAIRS, `${why}\n`)
         return
       }
-      const { body } = answer
-      const giveBack = (): void => this.#held.release(request.socket, body?.length ?? 0)
-      if (response.destroyed) giveBack()
+      const { body } = result
+      const release = (): void => this.#bodyBytes.release(request.socket, body?.length ?? 0)
+      if (response.destroyed) release()
       else {
-        response.once('close', giveBack)
-        cluster.pass(request, response, body)
+        response.once('close', release)
+        cluster.forward(request, response, body)
       }
     })
   }
 }
 
 /**
- * Whether a page of this server asks, or a program that is no browser. What members answer may be readable for every site
- * (`--cors`), and this server may reach members that those sites cannot: so reading is refused to them as well.
+ * Whether the request comes from one of this server's pages, or from a client that is not a browser. Other sites may not even read:
+ * members' responses may be open to every site (`--cors`), and this server may reach members that those sites cannot.
  */
-function isOfOurPages({ headers }: IncomingMessage, hosts: readonly string[]): boolean {
-  // Somebody goes there, as by a link. What a member answers must not become a page here: it could read the logins of all clusters.
+function isAllowedOrigin({ headers }: IncomingMessage, hosts: readonly string[]): boolean {
+  // This is a browser navigation. A member's response must not be rendered as a page here, since it could read the logins of all clusters.
   if (headers.accept?.includes('text/html')) return false
   const site = headers['sec-fetch-site']
   if (site !== undefined && site !== 'same-origin' && site !== 'none') return false
-  // Browsers say the former at loopback and over TLS only.
+  // Browsers send `Sec-Fetch-Site` only to loopback and over TLS, so check `StateOrigin` too.
   if (headers.origin === undefined || headers.origin.replace(/^https?:\/\//, '') === headers.host) return true
   // A proxy has replaced Host, so the check against DNS rebinding has not seen the name that the browser used.
   const name = consoleHostOf(headers)?.replace(/^\[(.*)\]$/, '$1')
   return name !== undefined && (hosts.includes(name) || hosts.includes('*'))
 }
 
-/** Names that lead here whoever made them: a page cannot have its own name point at this server and be let in by it. */
-function ownNames(host: string): readonly string[] {
+/** The host names that always refer to this server. A page cannot get past this list by pointing its own DNS name here. */
+function ownHostNames(host: string): readonly string[] {
   if (LOOPBACK.includes(host)) return LOOPBACK
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each?.map(({ address }) => address) ?? [])
   return [...LOOPBACK, host.toLowerCase(), hostname().toLowerCase(), ...addresses]

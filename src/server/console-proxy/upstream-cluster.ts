@@ -1,8 +1,7 @@
 /**
- * A cluster behind the console: requests go to the first of its members that answers.
+ * A cluster behind the console. Requests go to the first member that responds, with only the headers that the API reads.
  *
- * Owns: what a request carries there, which is what the API reads and nothing more. Leaves to others: trying members one after the other
- * (`proxy/exchange.ts`).
+ * `proxy/proxied-request.ts` tries the members in order.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -11,33 +10,33 @@ import type { Dispatcher } from 'undici'
 import { EndpointSelector } from '../../client/failover/endpoint-selector.ts'
 import type { Log } from '../../platform/logger.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
-import { Exchange, type ExchangePort, isWatchRequest } from '../proxy/exchange.ts'
 import { Failover } from '../proxy/failover.ts'
+import { isWatchRequest, ProxiedRequest, type ProxyContext } from '../proxy/proxied-request.ts'
 import { Upstreams } from '../proxy/upstreams.ts'
 
-/** PEM texts: who vouches for the members, and what this side shows of itself. */
-export interface UpstreamTlsTexts {
+/** In PEM: the CA that verifies the members, and this server's client certificate and key. */
+export interface UpstreamTlsPem {
   readonly ca?: string
   readonly cert?: string
   readonly key?: string
 }
 
-/** For a connection to be accepted; for an answer to begin, watches aside; for which a member that failed is passed over. */
+/** The connect timeout, the timeout for response headers (except for watches), and how long a failed member is skipped. */
 const DIAL_MS_MAX = 3_000
-const ANSWER_MS_MAX = 15_000
+const RESPONSE_MS_MAX = 15_000
 const FAILURE_WAIT_MS = 5_000
-/** For the answer to a health check, and between two. The members may be far away. */
+/** The timeout of a health probe, and the interval between probes. The members may be far away. */
 const PROBE_MS = 3_000
-/** No cookies, which a browser sends to every port of a host, and nothing of where the user is. */
-const SENT = new Set(['accept', 'authorization', 'content-type', 'content-length'])
+/** Excludes cookies, which a browser sends to every port of a host, and headers that reveal the user's location. */
+const FORWARDED_HEADERS = new Set(['accept', 'authorization', 'content-type', 'content-length'])
 
 export class UpstreamCluster {
   readonly #endpoints: EndpointSelector
   readonly #upstreams: Upstreams
-  readonly #port: ExchangePort
+  readonly #port: ProxyContext
   readonly #failover: Failover
 
-  constructor(urls: readonly string[], tls: UpstreamTlsTexts, log: Log) {
+  constructor(urls: readonly string[], tls: UpstreamTlsPem, log: Log) {
     this.#endpoints = new EndpointSelector(urls, () => FAILURE_WAIT_MS)
     let trust: ConnectionOptions | undefined
     this.#upstreams = new Upstreams({
@@ -53,14 +52,14 @@ export class UpstreamCluster {
     })
     this.#port = {
       proxyId: 'console',
-      answerMsMax: ANSWER_MS_MAX,
-      to: (url) => this.#upstreams.to(url).compose(withApiHeaders),
-      worked: (url) => this.#endpoints.markHealthy(url),
-      failed: (url, error) => {
+      responseMsMax: RESPONSE_MS_MAX,
+      dispatcherFor: (url) => this.#upstreams.dispatcherFor(url).compose(withApiHeaders),
+      onMemberSuccess: (url) => this.#endpoints.markHealthy(url),
+      onMemberFailure: (url, error) => {
         if (this.#endpoints.markFailed(url)) log.warn({ url, reason: error.message }, 'a member could not be reached')
       },
       cors: () => [],
-      ended: () => {},
+      onFinished: () => {},
     }
     this.#failover = new Failover({
       endpoints: this.#endpoints,
@@ -71,12 +70,12 @@ export class UpstreamCluster {
     })
   }
 
-  /** Hands a request on as it is, and its answer back as it comes. */
-  pass(request: IncomingMessage, response: ServerResponse, body: Buffer | undefined): void {
+  /** Forwards a request, and streams the response back. */
+  forward(request: IncomingMessage, response: ServerResponse, body: Buffer | undefined): void {
     const available = this.#failover.available()
-    // Somebody looks at the page: better to try once more than to say that nobody is there.
+    // A user is waiting, so if all members have failed, try them all again instead of failing at once.
     const urls = available.length === 0 ? this.#endpoints.all : available
-    this.#failover.run(new Exchange(this.#port, request, response, body, urls, isWatchRequest(request)), response)
+    this.#failover.run(new ProxiedRequest(this.#port, request, response, body, urls, isWatchRequest(request)), response)
   }
 
   close(): Promise<void> {
@@ -85,11 +84,11 @@ export class UpstreamCluster {
   }
 }
 
-/** Leaves out the headers that are not for the API, and those by which proxies know each other. */
+/** Removes the headers that the API does not read, including those that proxies use to recognize each other. */
 function withApiHeaders(dispatch: Dispatcher['dispatch']): Dispatcher['dispatch'] {
   return (options, handler) => {
     const pairs = options.headers as readonly string[]
-    const headers = pairs.filter((_, at) => SENT.has((pairs[at - (at % 2)] as string).toLowerCase()))
+    const headers = pairs.filter((_, at) => FORWARDED_HEADERS.has((pairs[at - (at % 2)] as string).toLowerCase()))
     return dispatch({ ...options, headers }, handler)
   }
 }

@@ -9,22 +9,22 @@ const POLL_INTERVAL_MS = 1000
 export function watchCertificates({ tls, stopping }: MemberContext, alarms: Pick<Alarms, 'warnOrClear'>): void {
   const check = (): void => {
     alarms.warnOrClear('MUSTER_CERTIFICATE_EXPIRES', warningOf(tls, Date.now()))
-    alarms.warnOrClear('MUSTER_CERTIFICATE_UNUSABLE', tls.peer?.trouble ?? tls.client?.trouble)
+    alarms.warnOrClear('MUSTER_CERTIFICATE_UNUSABLE', tls.peer?.problem ?? tls.client?.problem)
   }
   every(POLL_INTERVAL_MS, stopping, check)
   check()
 }
 
 function warningOf(tls: MemberTls, nowMs: number): string | undefined {
-  const ending = (['client', 'peer'] as const).flatMap((side) => {
-    const life = tls[side]?.expiry
-    if (life === undefined || nowMs < life.warningMs) return []
-    const time = new Date(life.toMs).toISOString().replace(/T(.{5}).*/, ' $1 UTC')
+  const expiring = (['client', 'peer'] as const).flatMap((side) => {
+    const expiry = tls[side]?.expiry
+    if (expiry === undefined || nowMs < expiry.warningMs) return []
+    const time = new Date(expiry.toMs).toISOString().replace(/T(.{5}).*/, ' $1 UTC')
     return [
-      `the ${life.isOfCa ? 'CA' : 'certificate'} of the ${side} port ${life.toMs > nowMs ? 'expires' : 'has expired'} at ${time}`,
+      `the ${expiry.isOfCa ? 'CA' : 'certificate'} of the ${side} port ${expiry.toMs > nowMs ? 'expires' : 'has expired'} at ${time}`,
     ]
   })
-  if (ending.length === 0) return undefined
-  const step = ending.some((text) => text.startsWith('the CA')) ? '--replace-ca trust' : '--renew'
-  return `${ending.join(', and ')}. Replace the files, which needs no restart; after muster init, run muster init ${step}`
+  if (expiring.length === 0) return undefined
+  const step = expiring.some((text) => text.startsWith('the CA')) ? '--replace-ca trust' : '--renew'
+  return `${expiring.join(', and ')}. Replace the files, which needs no restart; after muster init, run muster init ${step}`
 }

@@ -1,78 +1,80 @@
 /**
- * What time it is for the cluster: that of most members, whatever the clock of this one says.
+ * The cluster's wall time, which is the median of the members' clocks. Raises a warning if this member's clock is off.
  *
- * Owns: what the others' clocks said, which of all clocks counts, and the warning of a member whose own is off. TTLs have nothing to do with it:
- * they run on the replicated clock (`store/`). It is for dates that clients are shown, which are to be the same whichever member they ask.
+ * It is used for the dates that clients see, which should be the same on every member. TTLs do not use it. They run on the replicated clock
+ * (`store/`).
  *
- * A clock is noted as the time at which our monotonic clock stood at zero. So it stays known while its member is down, and when ours is set.
+ * Each clock is stored as its origin: its reading when our monotonic clock was zero. It therefore stays valid while its member is down, and
+ * when our wall clock is set.
  */
 import type { MemberId } from '../../raft/types.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Clock } from '../../replica/ports.ts'
 
-/** Clocks that differ by less are right: NTP keeps them closer by far, and a busy machine answers late. Milliseconds. */
+/** Smaller differences are ignored. NTP keeps clocks far closer, but a busy machine responds late. */
 const DIFFERENCE_MS_MAX = 1_000
-/** Our own clock was set when it is off by so much against monotonic time. Milliseconds. */
+/** If the wall clock moves this much relative to monotonic time, it was set. */
 const STEP_MS = 100
 
 export class ClusterTime {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'wallMs'>
   readonly #alarms: Pick<Alarms, 'warn' | 'clear'>
-  readonly #others = new Map<MemberId, number>()
-  readonly #changed: (aheadMs: number) => void
-  #othersCount = 0
+  readonly #peerOriginsMs = new Map<MemberId, number>()
+  readonly #onChange: (aheadMs: number) => void
+  #peerCount = 0
   #aheadMs = 0
-  #judgedZeroMs: number
+  #lastOriginMs: number
 
-  /** @param changed Hears what `aheadMs` is from now on. */
+  /** @param onChange Receives each new value of `aheadMs`. */
   constructor(
     clock: Pick<Clock, 'monotonicMs' | 'wallMs'>,
     alarms: Pick<Alarms, 'warn' | 'clear'>,
-    changed: (aheadMs: number) => void = () => {},
+    onChange: (aheadMs: number) => void = () => {},
   ) {
-    this.#changed = changed
+    this.#onChange = onChange
     this.#clock = clock
     this.#alarms = alarms
-    this.#judgedZeroMs = this.#zeroMs()
+    this.#lastOriginMs = this.#originMs()
   }
 
-  /** How far the cluster's time is ahead of this member's wall clock, milliseconds; 0 where that one is right. */
+  /** How far the cluster's time is ahead of this member's wall clock. 0 if this member's clock is within the tolerance. */
   get aheadMs(): number {
-    if (Math.abs(this.#zeroMs() - this.#judgedZeroMs) > STEP_MS) this.#judge()
+    if (Math.abs(this.#originMs() - this.#lastOriginMs) > STEP_MS) this.#recompute()
     return this.#aheadMs
   }
 
-  /** The clock of a member showed `wallMs` a moment ago. */
-  note(id: MemberId, wallMs: number): void {
-    this.#others.set(id, wallMs - this.#clock.monotonicMs())
-    this.#judge()
+  /** Records that a member's clock has just shown `wallMs`. */
+  recordPeerTime(id: MemberId, wallMs: number): void {
+    this.#peerOriginsMs.set(id, wallMs - this.#clock.monotonicMs())
+    this.#recompute()
   }
 
-  /** These are the other members. Forgets those that have left. */
-  keep(members: ReadonlySet<string>): void {
-    this.#othersCount = members.size
-    for (const id of this.#others.keys()) if (!members.has(id)) this.#others.delete(id)
+  /** Sets the list of other members, and forgets the clocks of those that have left. */
+  setPeers(members: ReadonlySet<string>): void {
+    this.#peerCount = members.size
+    for (const id of this.#peerOriginsMs.keys()) if (!members.has(id)) this.#peerOriginsMs.delete(id)
   }
 
-  #zeroMs(): number {
+  #originMs(): number {
     return this.#clock.wallMs() - this.#clock.monotonicMs()
   }
 
-  #judge(): void {
-    const own = this.#zeroMs()
-    this.#judgedZeroMs = own
-    const clocks = [own, ...this.#others.values()]
-    // A clock that is not known yet may agree with ours. Otherwise the first member to answer would decide alone.
-    while (clocks.length <= this.#othersCount) clocks.push(own)
+  #recompute(): void {
+    const own = this.#originMs()
+    this.#lastOriginMs = own
+    const clocks = [own, ...this.#peerOriginsMs.values()]
+    // Assume that unknown clocks agree with ours. Otherwise the first member to reply would decide alone.
+    while (clocks.length <= this.#peerCount) clocks.push(own)
     clocks.sort((a, b) => a - b)
-    // Of two in the middle the later one: a dead battery sets a clock back to the beginning, and nobody takes a live key for expired.
+    // With an even count, take the later median. A dead battery sets a clock back, and with the later time no client mistakes a live key
+    // for expired.
     const aheadMs = (clocks[clocks.length >> 1] as number) - own
     const isOff = Math.abs(aheadMs) > DIFFERENCE_MS_MAX
     this.#aheadMs = isOff ? aheadMs : 0
-    this.#changed(this.#aheadMs)
+    this.#onChange(this.#aheadMs)
     if (!isOff) this.#alarms.clear('MUSTER_CLOCK_DIFFERS')
     else {
-      const by = `${about(Math.abs(aheadMs) / 1000)} ${aheadMs > 0 ? 'behind' : 'ahead of'}`
+      const by = `${formatApproximate(Math.abs(aheadMs) / 1000)} ${aheadMs > 0 ? 'behind' : 'ahead of'}`
       this.#alarms.warn(
         'MUSTER_CLOCK_DIFFERS',
         `the clock of this member is ${by} those of the others: check NTP. Keys still expire on time, and clients are shown the time of the others`,
@@ -81,8 +83,8 @@ export class ClusterTime {
   }
 }
 
-/** One digit, so that the sentence stays the same while the clock does. */
-function about(seconds: number): string {
+/** Rounds to one significant digit, so that the alarm's text stays the same while the offset does. */
+function formatApproximate(seconds: number): string {
   const [size, unit] =
     seconds < 90
       ? [1, 'seconds']

@@ -1,11 +1,10 @@
 /**
- * Members compare their data by themselves.
+ * Periodically compares the members' data, and raises an alarm if they differ.
  *
- * Owns: when the leader compares, at which index, whom it asks, and the alarm that follows. Leaves to others: digests
- * (`tree-digests.ts`), what follows from them (`consistency-verdict.ts`), the wire (`peer/comparison.ts`).
+ * Data are comparable only at the same log index, and writes never pause. So the leader picks an index slightly in the future, and each
+ * member captures references to its tree at the moment it has applied that index.
  *
- * Data can be compared at one index of the log only, and writes never rest. So the leader names an index that is about to come, and
- * each member takes references to its tree in the moment in which it has applied that one.
+ * `tree-digests.ts` computes the digests, `consistency-verdict.ts` evaluates them, and `peer/comparison.ts` defines the messages.
  */
 
 import { setTimeout as wait } from 'node:timers/promises'
@@ -19,36 +18,39 @@ import type { MemberId } from '../../raft/types.ts'
 import type { ReplicaMembers } from '../../replica/membership/members.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { doubted, judge, sentenceOf, succeeding } from './consistency-verdict.ts'
+import { describeMismatch, effectiveResult, groupByDigest, suspectMembers } from './consistency-verdict.ts'
 import { type OwnDigest, TreeDigests } from './tree-digests.ts'
 
-/** When members compare, and how long they wait for each other. Milliseconds. */
-export interface ComparisonPace {
-  /** How often the leader looks whether it is time. */
-  readonly lookMs: number
-  /** Between two comparisons, at least. */
-  readonly restMs: number
-  /** The same when a member has come, or come back, and has caught up. */
-  readonly newcomerRestMs: number
-  /** A follower may be so far behind the leader, and so much slower than it. */
+/** The intervals and the timeout of the consistency check. */
+export interface ComparisonSchedule {
+  /** How often the leader checks whether a comparison is due. */
+  readonly pollIntervalMs: number
+  /** The minimum time between two comparisons. */
+  readonly intervalMs: number
+  /** The shorter minimum that applies after a member has joined or reconnected, and has caught up. */
+  readonly afterJoinIntervalMs: number
+  /** How far a follower may lag behind the leader, and how much longer it may take for its digest. */
   readonly timeoutMs: number
 }
 
-export const COMPARISON_PACE: ComparisonPace = {
-  lookMs: 5_000,
-  restMs: 180_000,
-  newcomerRestMs: 10_000,
+export const COMPARISON_SCHEDULE: ComparisonSchedule = {
+  pollIntervalMs: 5_000,
+  intervalMs: 180_000,
+  afterJoinIntervalMs: 10_000,
   timeoutMs: 30_000,
 }
 
-/** A comparison that took a second of this thread is followed by a rest of 200 s: half a percent. After a newcomer 5 percent. */
-const REST_PER_WORK = 200
-const NEWCOMER_REST_PER_WORK = 20
+/**
+ * A comparison that took one second of CPU is followed by 200 s without one, which limits the cost to 0.5%. After a member joins, the limit
+ * is 5%.
+ */
+const INTERVAL_PER_COST = 200
+const AFTER_JOIN_INTERVAL_PER_COST = 20
 
-/** How far ahead the first index is that is named, in time. It doubles with each try. */
-const LEAD_MS = 500
-const TRIES = 5
-/** For measuring how fast the log grows. */
+/** How far in the future the first chosen index lies. It doubles with each attempt. */
+const LOOKAHEAD_MS = 500
+const ATTEMPTS_MAX = 5
+/** The sampling period for measuring how fast the log grows. */
 const SAMPLE_MS = 100
 
 export interface ConsistencyCheckParts {
@@ -60,10 +62,10 @@ export interface ConsistencyCheckParts {
   readonly tls: PeerTls | undefined
   readonly clock: Clock
   readonly log: Log
-  readonly pace: ComparisonPace
+  readonly schedule: ComparisonSchedule
 }
 
-interface Answers {
+interface CollectedDigests {
   readonly index: number
   readonly own: OwnDigest
   readonly others: ReadonlyMap<MemberId, DigestAtIndex>
@@ -72,14 +74,14 @@ interface Answers {
 export class ConsistencyCheck implements ComparisonPort {
   readonly #parts: ConsistencyCheckParts
   readonly #digests: TreeDigests
-  readonly #ended = new AbortController()
-  /** When each member was compared last, or would have been if it could. */
+  readonly #shutdown = new AbortController()
+  /** When each member was last included in a comparison, whether or not it replied. */
   readonly #comparedMs = new Map<MemberId, number>()
   #isComparing = false
-  /** When the last comparison ended, and what it cost this thread. */
+  /** When the last comparison ended, and how much time it took on this thread. */
   #lastMs: number
   #costMs = 0
-  #verdict: ComparisonResult | undefined
+  #result: ComparisonResult | undefined
 
   constructor(parts: ConsistencyCheckParts) {
     this.#parts = parts
@@ -87,21 +89,21 @@ export class ConsistencyCheck implements ComparisonPort {
     this.#lastMs = parts.clock.monotonicMs()
   }
 
-  /** From now on it is compared when this member leads. */
-  begin(): void {
-    every(this.#parts.pace.lookMs, this.#ended.signal, () => this.#look())
+  /** Starts polling. Comparisons run only while this member is the leader. */
+  start(): void {
+    every(this.#parts.schedule.pollIntervalMs, this.#shutdown.signal, () => this.#poll())
   }
 
-  /** Ends what is under way. */
-  end(): void {
-    this.#ended.abort()
-    this.#digests.end()
+  /** Aborts any comparison in progress. */
+  stop(): void {
+    this.#shutdown.abort()
+    this.#digests.cancel()
   }
 
-  // Asked by the leader
+  // Handlers for the leader's requests
 
   async digestAt(index: number, signal: AbortSignal): Promise<DigestAtIndex | DigestUnavailable> {
-    const own = await this.#digests.at(index, this.#parts.pace.timeoutMs, signal)
+    const own = await this.#digests.at(index, this.#parts.schedule.timeoutMs, signal)
     if (typeof own === 'string') return own
     const { digest, landmarks } = own
     return { index, digest, spacing: landmarks.spacing, sums: landmarks.sums }
@@ -111,15 +113,15 @@ export class ConsistencyCheck implements ComparisonPort {
     const { replica, clock } = this.#parts
     this.#lastMs = clock.monotonicMs()
     for (const id of verdict.groups.flat()) this.#comparedMs.set(id, this.#lastMs)
-    // A verdict on others says nothing of this member.
+    // A result that does not include this member is not evidence about its data.
     if (!verdict.groups.flat().includes(replica.id)) return
-    this.#verdict = verdict
-    this.#tellOperator(doubted(verdict, this.#voters).includes(replica.id))
+    this.#result = verdict
+    this.#updateAlarm(suspectMembers(verdict, this.#voters).includes(replica.id))
   }
 
   // On the leader
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     if (this.#isComparing || !this.#isDue()) return
     this.#isComparing = true
     const { clock, log } = this.#parts
@@ -127,7 +129,7 @@ export class ConsistencyCheck implements ComparisonPort {
     try {
       await this.#compare()
     } catch (error) {
-      if (!this.#ended.signal.aborted) log.debug({ err: error }, 'members could not be compared this time')
+      if (!this.#shutdown.signal.aborted) log.debug({ err: error }, 'members could not be compared this time')
     }
     this.#costMs = this.#digests.workedMs - workedMs
     this.#lastMs = clock.monotonicMs()
@@ -135,88 +137,92 @@ export class ConsistencyCheck implements ComparisonPort {
   }
 
   #isDue(): boolean {
-    const { replica, transport, clock, pace } = this.#parts
+    const { replica, transport, clock, schedule } = this.#parts
     if (replica.roleView.role !== 'leader') return false
-    const present = this.#present()
-    const isNewcomer = transport.status().some(({ id, connectedSinceMs }) => {
-      return present.includes(id) && (connectedSinceMs ?? 0) > (this.#comparedMs.get(id) ?? 0)
+    const followers = this.#activeFollowers()
+    const hasNewConnection = transport.status().some(({ id, connectedSinceMs }) => {
+      return followers.includes(id) && (connectedSinceMs ?? 0) > (this.#comparedMs.get(id) ?? 0)
     })
-    const restMs = isNewcomer
-      ? Math.max(pace.newcomerRestMs, this.#costMs * NEWCOMER_REST_PER_WORK)
-      : Math.max(pace.restMs, this.#costMs * REST_PER_WORK)
-    return clock.monotonicMs() - this.#lastMs >= restMs
+    const intervalMs = hasNewConnection
+      ? Math.max(schedule.afterJoinIntervalMs, this.#costMs * AFTER_JOIN_INTERVAL_PER_COST)
+      : Math.max(schedule.intervalMs, this.#costMs * INTERVAL_PER_COST)
+    return clock.monotonicMs() - this.#lastMs >= intervalMs
   }
 
-  /** Those who follow the log closely. Others could not answer, and there is no hurry. */
-  #present(): readonly MemberId[] {
+  /** The followers that are replicating normally. Others could not reply in time, and the check is not urgent. */
+  #activeFollowers(): readonly MemberId[] {
     const { progress } = this.#parts.replica.status()
     return progress.filter(({ state, recentActive }) => state === 'replicate' && recentActive).map(({ id }) => id)
   }
 
   async #compare(): Promise<void> {
     const { replica, clock, log } = this.#parts
-    const present = this.#present()
+    const followers = this.#activeFollowers()
     const remotes = replica.members.remotes()
-    const peers = present.map((id) => new PeerClient(id, remotes.get(id) ?? [], this.#parts))
+    const peers = followers.map((id) => new PeerClient(id, remotes.get(id) ?? [], this.#parts))
     try {
-      const answers = await this.#ask(peers)
-      for (const id of present) this.#comparedMs.set(id, clock.monotonicMs())
-      if (answers === undefined) return
-      const { index, own, others } = answers
+      const collected = await this.#collectDigests(peers)
+      for (const id of followers) this.#comparedMs.set(id, clock.monotonicMs())
+      if (collected === undefined) return
+      const { index, own, others } = collected
       const digests = new Map([[replica.id, own.digest]])
       for (const [id, { digest }] of others) digests.set(id, digest)
-      const verdict = judge(index, digests)
+      const verdict = groupByDigest(index, digests)
       log.debug({ index, groups: verdict.groups }, 'compared the data of members')
-      const counting = succeeding(
-        this.#verdict,
+      const effective = effectiveResult(
+        this.#result,
         verdict,
         this.#voters,
         (id) => replica.store.members.get(id) !== undefined,
       )
-      if (counting === verdict) this.#logPartings(answers)
-      this.#verdict = counting
-      this.#tellOperator(true)
-      await Promise.all(peers.map((peer) => peer.sendComparisonResult(counting)))
+      if (effective === verdict) this.#logDivergentRanges(collected)
+      this.#result = effective
+      this.#updateAlarm(true)
+      await Promise.all(peers.map((peer) => peer.sendComparisonResult(effective)))
     } finally {
       for (const peer of peers) peer.close()
     }
   }
 
-  /** Undefined: no index was met by this member and all others that answer. */
-  async #ask(members: readonly PeerClient[]): Promise<Answers | undefined> {
-    for (let attempt = 0; attempt < TRIES; attempt += 1) {
-      const leadMs = LEAD_MS * 2 ** attempt
-      const answers = await this.#askAt(await this.#comingIndex(leadMs), leadMs, members)
-      if (answers !== undefined) return answers
+  /** Returns undefined if no attempt found an index that this member and all responding members could capture. */
+  async #collectDigests(members: readonly PeerClient[]): Promise<CollectedDigests | undefined> {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+      const lookaheadMs = LOOKAHEAD_MS * 2 ** attempt
+      const collected = await this.#collectDigestsAt(await this.#predictIndex(lookaheadMs), lookaheadMs, members)
+      if (collected !== undefined) return collected
     }
     return undefined
   }
 
-  /** The last index of the log in so many milliseconds, if clients go on as they do. */
-  async #comingIndex(leadMs: number): Promise<number> {
+  /** Predicts the last log index in `lookaheadMs`, at the current write rate. */
+  async #predictIndex(lookaheadMs: number): Promise<number> {
     const { replica, clock } = this.#parts
     const before = replica.status().lastIndex
     const startMs = clock.monotonicMs()
-    await wait(SAMPLE_MS, undefined, { signal: this.#ended.signal })
+    await wait(SAMPLE_MS, undefined, { signal: this.#shutdown.signal })
     const { lastIndex } = replica.status()
     const perMs = (lastIndex - before) / (clock.monotonicMs() - startMs)
-    return lastIndex + Math.ceil(perMs * leadMs)
+    return lastIndex + Math.ceil(perMs * lookaheadMs)
   }
 
-  /** Undefined: somebody had passed the index already, or the log did not come to it. Nobody goes on hashing then. */
-  async #askAt(index: number, leadMs: number, members: readonly PeerClient[]): Promise<Answers | undefined> {
-    const { clock, log, pace } = this.#parts
-    const over = new AbortController()
-    const signal = AbortSignal.any([over.signal, this.#ended.signal])
+  /** Returns undefined if a member had already passed the index, or the log did not reach it. All hashing is then aborted. */
+  async #collectDigestsAt(
+    index: number,
+    lookaheadMs: number,
+    members: readonly PeerClient[],
+  ): Promise<CollectedDigests | undefined> {
+    const { clock, log, schedule } = this.#parts
+    const abortController = new AbortController()
+    const signal = AbortSignal.any([abortController.signal, this.#shutdown.signal])
     let isMissed = false
     const others = new Map<MemberId, DigestAtIndex>()
-    const asked = members.map(async (member) => {
+    const requests = members.map(async (member) => {
       try {
-        const answer = await member.digestAt(index, signal)
-        if (typeof answer !== 'string') others.set(member.id, answer)
-        else if (answer === 'passed') {
+        const reply = await member.digestAt(index, signal)
+        if (typeof reply !== 'string') others.set(member.id, reply)
+        else if (reply === 'passed') {
           isMissed = true
-          over.abort()
+          abortController.abort()
         }
       } catch (error) {
         if (!signal.aborted) log.debug({ err: error, member: member.id }, 'a member gave no digest of its data')
@@ -225,41 +231,41 @@ export class ConsistencyCheck implements ComparisonPort {
     let timeout: NodeJS.Timeout | undefined
     try {
       const startMs = clock.monotonicMs()
-      const own = await this.#digests.at(index, 4 * leadMs, signal)
+      const own = await this.#digests.at(index, 4 * lookaheadMs, signal)
       if (typeof own === 'string') return undefined
       const tookMs = clock.monotonicMs() - startMs
-      timeout = setTimeout(() => over.abort(), pace.timeoutMs + tookMs).unref()
-      await Promise.all(asked)
+      timeout = setTimeout(() => abortController.abort(), schedule.timeoutMs + tookMs).unref()
+      await Promise.all(requests)
       return isMissed ? undefined : { index, own, others }
     } catch (error) {
       if (isMissed) return undefined
       throw error
     } finally {
       clearTimeout(timeout)
-      over.abort()
+      abortController.abort()
     }
   }
 
-  // The verdict
+  // Reporting the result
 
   get #voters(): readonly MemberId[] {
     return this.#parts.replica.members.membership.voters
   }
 
-  /** @param concerned This member leads, or its own data are in doubt. */
-  #tellOperator(concerned: boolean): void {
+  /** @param isAffected This member is the leader, or its own data are suspect. */
+  #updateAlarm(isAffected: boolean): void {
     const { alarms, store } = this.#parts.replica
-    const verdict = this.#verdict
-    if (!concerned || verdict === undefined || verdict.groups.length === 1) {
+    const verdict = this.#result
+    if (!isAffected || verdict === undefined || verdict.groups.length === 1) {
       alarms.clear('MUSTER_DATA_DIFFERS')
       return
     }
     const nameOf = (id: MemberId): string => store.members.get(id)?.name || id
-    alarms.raise('MUSTER_DATA_DIFFERS', sentenceOf(verdict, this.#voters, nameOf))
+    alarms.raise('MUSTER_DATA_DIFFERS', describeMismatch(verdict, this.#voters, nameOf))
   }
 
-  /** Keys are for the log alone: alarms are shown to clients that may not see every key. */
-  #logPartings({ index, own, others }: Answers): void {
+  /** Key names go only to the log, because alarms are shown to clients that may not read every key. */
+  #logDivergentRanges({ index, own, others }: CollectedDigests): void {
     for (const [id, other] of others) {
       if (other.digest === own.digest) continue
       const { after, upTo } = own.landmarks.findDivergence(other)

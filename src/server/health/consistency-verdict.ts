@@ -1,24 +1,23 @@
 /**
- * What follows from the digests of several members at one index.
- *
- * Owns: who differs from whom, how long that holds, and the sentence for the operator. Pure.
+ * Evaluates the digests of several members at one index: which members differ, how long that result applies, and the message for the
+ * operator. Pure.
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { ComparisonResult } from '../../peer/comparison.ts'
 import type { MemberId } from '../../raft/types.ts'
 
-/** Members with equal digests together, the largest group first. */
-export function judge(index: number, digests: ReadonlyMap<MemberId, string>): ComparisonResult {
+/** Groups the members by digest, with the largest group first. */
+export function groupByDigest(index: number, digests: ReadonlyMap<MemberId, string>): ComparisonResult {
   const ids = [...digests.keys()].sort()
   const groups = Map.groupBy(ids, (id) => digests.get(id))
   return { index, groups: [...groups.values()].sort((a, b) => b.length - a.length) }
 }
 
 /**
- * Those whose data are in doubt. More than half of the voters with equal data are right, since every write was acknowledged by as
- * many; without them anybody may be wrong.
+ * Returns the members whose data are suspect. A majority of voters with equal data is trusted, since a majority acknowledged every write.
+ * Without such a majority all members are suspect.
  */
-export function doubted({ groups }: ComparisonResult, voters: readonly MemberId[]): readonly MemberId[] {
+export function suspectMembers({ groups }: ComparisonResult, voters: readonly MemberId[]): readonly MemberId[] {
   const [largest = [], ...others] = groups
   if (others.length === 0) return []
   const isMajority = largest.filter((id) => voters.includes(id)).length > voters.length / 2
@@ -26,10 +25,10 @@ export function doubted({ groups }: ComparisonResult, voters: readonly MemberId[
 }
 
 /**
- * Which of two verdicts counts from now on. That all agree who were asked says nothing of a member that differed and was not asked,
- * being down for example. What was found again keeps the index at which it was found first.
+ * Chooses between the previous and the new result. Agreement does not clear a member that differed before and was not compared this time,
+ * for example because it was down. A repeated mismatch keeps the index at which it was first found.
  */
-export function succeeding(
+export function effectiveResult(
   before: ComparisonResult | undefined,
   now: ComparisonResult,
   voters: readonly MemberId[],
@@ -37,25 +36,25 @@ export function succeeding(
 ): ComparisonResult {
   if (before === undefined || before.groups.length === 1) return now
   if (isDeepStrictEqual(before.groups, now.groups)) return before
-  const asked = now.groups.flat()
-  const isOpen = doubted(before, voters).some((id) => isMember(id) && !asked.includes(id))
-  return now.groups.length === 1 && isOpen ? before : now
+  const compared = now.groups.flat()
+  const isUnresolved = suspectMembers(before, voters).some((id) => isMember(id) && !compared.includes(id))
+  return now.groups.length === 1 && isUnresolved ? before : now
 }
 
-/** One sentence: what was found, and what to do. */
-export function sentenceOf(
+/** Returns one sentence that describes the mismatch and how to fix it. */
+export function describeMismatch(
   verdict: ComparisonResult,
   voters: readonly MemberId[],
   nameOf: (id: MemberId) => string,
 ): string {
   const all = verdict.groups.flat()
-  const doubtful = doubted(verdict, voters)
-  const sound = all.filter((id) => !doubtful.includes(id))
+  const suspects = suspectMembers(verdict, voters)
+  const intact = all.filter((id) => !suspects.includes(id))
   const names = (ids: readonly MemberId[]): string => ids.map(nameOf).sort().join(' and ')
   const where = `at index ${verdict.index} of the log`
-  if (sound.length === 0) {
+  if (intact.length === 0) {
     return `${names(all)} hold different data ${where}, and no majority agrees: compare some keys on each of them, then remove the member that is wrong from the cluster and add it again with an empty data directory`
   }
-  const [holds, it] = doubtful.length === 1 ? ['holds', 'it'] : ['hold', 'them one after the other']
-  return `${names(doubtful)} ${holds} other data than ${names(sound)} ${where}: remove ${it} from the cluster and add ${it === 'it' ? 'it' : 'them'} again with an empty data directory`
+  const [holds, it] = suspects.length === 1 ? ['holds', 'it'] : ['hold', 'them one after the other']
+  return `${names(suspects)} ${holds} other data than ${names(intact)} ${where}: remove ${it} from the cluster and add ${it === 'it' ? 'it' : 'them'} again with an empty data directory`
 }

@@ -1,8 +1,8 @@
 /**
- * Notices that the data directory, or a part of it, was deleted under the running member, and writes it again from memory.
+ * Detects that all or part of the data directory was deleted while the member runs. It then pauses writes and rewrites the files from
+ * memory, or raises an alarm if it cannot.
  *
- * Owns: how often it looks, the hold on writes, and the alarm. Leaves to others: where data may be written (`disk/database.ts`), the repair
- * (`replica/driver.ts`), damage within files (`scrub.ts`).
+ * `replica/driver.ts` does the repair. `scrub.ts` detects damage within files.
  */
 
 import type { Database } from '../../disk/database.ts'
@@ -10,7 +10,7 @@ import type { Log } from '../../platform/logger.ts'
 import type { Driver } from '../../replica/driver.ts'
 import type { Replica } from '../../replica/replica.ts'
 
-const LOOK_MS = 1000
+const POLL_INTERVAL_MS = 1000
 
 export interface DirectoryWatchParts {
   readonly directory: string
@@ -18,41 +18,41 @@ export interface DirectoryWatchParts {
   readonly driver: Pick<Driver, 'repair'>
   readonly replica: Pick<Replica, 'alarms' | 'store'>
   readonly log: Log
-  /** A repair has ended. */
-  rewritten(): void
+  /** Called when a repair has finished. */
+  onRepaired(): void
 }
 
 export class DirectoryWatch {
   readonly #parts: DirectoryWatchParts
   #timer: NodeJS.Timeout | undefined
-  #looking: Promise<void> | undefined
-  /** Runs beside the looks: it may meet another deletion, and need them to end its hold. */
+  #checking: Promise<void> | undefined
+  /** Runs concurrently with the checks. A repair may hit another deletion, and then needs a check to resume writes. */
   #repairing: Promise<void> | undefined
-  /** The applied index of a repair that was not enough: a lost segment is needed until all its entries are applied. */
+  /** The applied index at a repair that was not sufficient. A lost log segment is needed until all its entries are applied. */
   #stuckAt: number | undefined
   constructor(parts: DirectoryWatchParts) {
     this.#parts = parts
   }
 
-  begin(): void {
+  start(): void {
     this.#parts.disk.hold.allow()
     this.#timer = setInterval(() => {
-      this.#looking ??= this.#look().finally(() => {
-        this.#looking = undefined
+      this.#checking ??= this.#check().finally(() => {
+        this.#checking = undefined
       })
-    }, LOOK_MS).unref()
+    }, POLL_INTERVAL_MS).unref()
   }
 
-  /** Looks a last time, while the driver still runs. */
+  /** Checks one last time, while the driver still runs. */
   async stop(): Promise<void> {
     clearInterval(this.#timer)
-    await this.#looking
-    await this.#look()
+    await this.#checking
+    await this.#check()
     this.#parts.disk.hold.abort()
     await this.#repairing
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { disk, directory, replica, log } = this.#parts
     const isHeld = disk.hold.waiting !== undefined
     const isTooSoon = this.#repairing !== undefined || this.#stuckAt === replica.store.appliedIndex
@@ -62,7 +62,7 @@ export class DirectoryWatch {
     try {
       await disk.reclaimDirectory()
     } catch (error) {
-      // A snapshot would fail over the past events that are gone.
+      // Drop the history whose files are gone, or a snapshot would fail on it.
       replica.store.history.clear(replica.store.history.memoryFrom - 1)
       replica.alarms.raise(
         'MUSTER_DATA_GONE',
@@ -80,16 +80,16 @@ export class DirectoryWatch {
   }
 
   async #repair(): Promise<void> {
-    const { driver, replica, log, rewritten } = this.#parts
+    const { driver, replica, log, onRepaired } = this.#parts
     const { appliedIndex } = replica.store
     await driver.repair()
     if (await this.#isInPlace()) log.info({}, 'the data are on the disk again')
     else this.#stuckAt = appliedIndex
-    rewritten()
+    onRepaired()
     this.#repairing = undefined
   }
 
-  /** A folder that cannot be read just now is not gone. */
+  /** A directory that is temporarily unreadable does not count as deleted. */
   #isInPlace(): Promise<boolean> {
     return this.#parts.disk.filesExist().catch(() => true)
   }

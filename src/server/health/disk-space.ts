@@ -1,9 +1,8 @@
 /**
- * The room that this member has for its data, watched while it is used up.
+ * Monitors this member's disk space, derives the stage and the write allowance, and raises the low-space warning.
  *
- * Owns: when the disk is looked at, the stage that follows, the warning, and giving back what deletes have freed: LevelDB keeps the bytes of
- * deleted keys until it happens to write their tables anew. Leaves to others: the numbers (`disk-space-rules.ts`, `write-allowance.ts`), and what the members'
- * stages mean together (`peer-vitals.ts`).
+ * It also triggers compactions, since LevelDB keeps the bytes of deleted keys until it happens to rewrite their tables. The thresholds are
+ * in `disk-space-rules.ts` and `write-allowance.ts`. `peer-vitals.ts` combines the stages of all members.
  */
 
 import type { Database } from '../../disk/database.ts'
@@ -16,15 +15,15 @@ import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { CheckpointCapacity } from '../../replica/saving/checkpoints.ts'
 import {
-  type Bound,
-  boundOf,
+  type DiskMeasurement,
   diskLimitOf,
+  evaluateSpace,
   hasShrunk,
   isCompactionDue,
-  judgeSpace,
-  type Measured,
-  type Space,
-  shareOf,
+  type LimitingResource,
+  maxDatabaseBytes,
+  retentionShareOf,
+  type SpaceStatus,
 } from './disk-space-rules.ts'
 import {
   allowanceOf,
@@ -37,22 +36,28 @@ import {
   WRITE_AMPLIFICATION,
 } from './write-allowance.ts'
 
-/** Others fill disks too. Milliseconds. */
+/** The disk is polled even without writes, since other programs fill it too. */
 const POLL_INTERVAL_MS = 1_000
 /**
- * LevelDB writes tables anew before it removes the old ones. So the disk seems fuller than it is for a moment, and what counts is the most
- * that disk and data had together within this time. Milliseconds.
+ * LevelDB writes new tables before it removes the old ones, so the disk briefly seems fuller than it is. The monitor therefore uses the
+ * largest sum of free space and database size within this window.
  */
-const DIP_MS_MAX = 3_000
-/** The disk is looked at again after writes of this part of what is left: a byte goes into the log, the checkpoint and perhaps the history. */
-const LOOK_PART = 1 / 16
-const LOOK_BYTES_MIN = 256 * 1024
-/** Compaction rests so many times as long as it took, and at least so long. Who waits for room waits for it. */
-const REST_SHARES = { ample: 10, low: 10, full: 1, out: 1 } as const satisfies Record<CapacityStage, number>
-const REST_MS_MIN = 500
-/** While garbage is using up the reserve. */
-const URGENT_REST_MS = 20
-/** A record of the log takes whole sectors. */
+const SMOOTHING_WINDOW_MS = 3_000
+/**
+ * The disk is measured again once this fraction of the remaining space has been written. Each byte goes into the log, the checkpoint and
+ * perhaps the history.
+ */
+const REPOLL_FRACTION = 1 / 16
+const REPOLL_BYTES_MIN = 256 * 1024
+/** The pause after a compaction, as a multiple of its duration, and the minimum pause. It is shorter when writes are waiting for space. */
+const COMPACTION_PAUSE_FACTORS = { ample: 10, low: 10, full: 1, out: 1 } as const satisfies Record<
+  CapacityStage,
+  number
+>
+const COMPACTION_PAUSE_MS_MIN = 500
+/** The pause while garbage is using up the reserve. */
+const URGENT_COMPACTION_PAUSE_MS = 20
+/** A log record occupies whole sectors. */
 const RECORD_OVERHEAD_BYTES = 512
 
 export interface SpaceParts {
@@ -62,16 +67,16 @@ export interface SpaceParts {
   } & Pick<Replica, 'requestCheckpoint'>
   readonly disk: Pick<Database, 'writtenBytes' | 'sizes' | 'compact' | 'lacksSpace'>
   readonly log: Log
-  /** 0 or less: none. */
+  /** 0 or less means no quota. */
   readonly quotaBytes: number
   readonly eventHistoryBytes: number
-  /** Of the disk. Undefined: it does not tell. */
+  /** Measures the disk's size and free space. Undefined if the file system does not report them. */
   room(): Promise<DiskSpace | undefined>
-  /** The stage, the allowance or the size of the disk has changed. */
+  /** Called when the stage, the allowance or the size of the disk has changed. */
   changed(): void
 }
 
-const WHY = {
+const STAGE_MESSAGES = {
   disk: {
     low: 'the disk of this member is filling up',
     full: 'the disk of this member is nearly full, counting the room that snapshots and compactions need',
@@ -80,21 +85,21 @@ const WHY = {
     low: 'the data of this member come close to --quota-backend-bytes',
     full: 'the data of this member have reached --quota-backend-bytes',
   },
-} as const satisfies Record<Bound, Record<Exclude<CapacityStage, 'ample' | 'out'>, string>>
+} as const satisfies Record<LimitingResource, Record<Exclude<CapacityStage, 'ample' | 'out'>, string>>
 
-const WHY_OUT = {
+const ALLOWANCE_MESSAGES = {
   small: 'the disk of this member has almost no room left to compact its data, so it refuses large writes',
   deletes: 'the disk of this member is full, so it takes no changes except deletes',
 } as const satisfies Record<Exclude<WriteAllowance, 'all'>, string>
 
-const NO_COPY =
+const NO_SPACE_FOR_COPY =
   'this member cannot catch up or repair its data, because its disk has no room for a second copy of the keys'
 
 const HISTORY_DISCARDED =
   'past events are discarded, because the disk has no room to save them: keys are not affected. Give this member more room to keep its history'
 
-interface Sample extends Measured {
-  /** Without the smoothing of `DIP_MS_MAX`, which hides for some seconds that another program has filled the disk. */
+interface DiskSample extends DiskMeasurement {
+  /** Without the smoothing of `SMOOTHING_WINDOW_MS`, which hides for some seconds that another program has filled the disk. */
   readonly rawFreeBytes: number
 }
 
@@ -110,26 +115,26 @@ interface Shortage extends DiskBudget {
 
 export class SpaceWatch {
   readonly #parts: SpaceParts
-  #space: Space = { stage: 'ample', bound: 'disk', leftBytes: 0 }
-  #measured: Measured | undefined
-  #hasLooked = false
+  #space: SpaceStatus = { stage: 'ample', bound: 'disk', leftBytes: 0 }
+  #measured: DiskMeasurement | undefined
+  #hasPolled = false
   #shortage: Shortage | undefined
   #allowance: WriteAllowance = 'all'
-  /** Of the writes that were let in since the last measurement began. */
+  /** The size of the writes that were admitted since the last measurement began. */
   #claimedBytes = 0
-  /** What is free and what the data take, added up: the latest sums, of which an older one is larger than any that follows. */
-  #sums: { readonly atMs: number; readonly bytes: number }[] = []
-  #isLooking = false
-  /** When the disk is looked at again whatever the time is. */
-  #lookAtBytes = 0
+  /** Recent sums of free space and database size, in decreasing order, so the first is the maximum in the window. */
+  #recentTotals: { readonly atMs: number; readonly bytes: number }[] = []
+  #isPolling = false
+  /** The value of `disk.writtenBytes` that triggers an early poll. */
+  #repollAtBytes = 0
   /** The size of the checkpoint when the running compaction began. */
   #compactingFromBytes: number | undefined
-  #compacted: Measured | undefined
-  /** The largest store since the last compaction. Before the first, the log may have had any deletes. */
+  #compacted: DiskMeasurement | undefined
+  /** The largest store size since the last compaction. Infinite before the first, since the log may have held any deletes. */
   #peakBytes = Number.POSITIVE_INFINITY
-  /** The last compaction. */
-  #tookMs = 0
-  #endedMs = Number.NEGATIVE_INFINITY
+  /** The duration and end time of the last compaction. */
+  #compactionTookMs = 0
+  #compactionEndedMs = Number.NEGATIVE_INFINITY
   #stopping: AbortSignal | undefined
 
   constructor(parts: SpaceParts) {
@@ -144,7 +149,7 @@ export class SpaceWatch {
     return this.#allowance
   }
 
-  /** A snapshot or a repair did not fit. */
+  /** A snapshot or a repair did not fit on the disk. */
   get lacksRoomForCopy(): boolean {
     return this.#parts.disk.lacksSpace
   }
@@ -154,32 +159,32 @@ export class SpaceWatch {
     return this.#shortage !== undefined
   }
 
-  /** What the store can grow to. Undefined: not known yet. */
+  /** The size to which the database can grow. Undefined until the first measurement. */
   get boundBytes(): number | undefined {
-    return this.#measured && boundOf(this.#measured, this.#parts.quotaBytes)
+    return this.#measured && maxDatabaseBytes(this.#measured, this.#parts.quotaBytes)
   }
 
-  /** The size of the store that this disk is enough for. Undefined: not known. */
+  /** The largest store that this disk can hold. Undefined if unknown. */
   get limitBytes(): number | undefined {
     return this.#measured && diskLimitOf(this.#measured.diskBytes)
   }
 
-  begin(stopping: AbortSignal): void {
+  start(stopping: AbortSignal): void {
     this.#stopping = stopping
     every(POLL_INTERVAL_MS, stopping, () => this.poll())
     void this.poll()
   }
 
-  /** A write reached the disk. */
-  written(): void {
-    if (this.#parts.disk.writtenBytes >= this.#lookAtBytes) void this.poll()
+  /** Called when a write has reached the disk. */
+  onWritten(): void {
+    if (this.#parts.disk.writtenBytes >= this.#repollAtBytes) void this.poll()
   }
 
   /**
-   * Sets space aside for a write until the next measurement, so that a burst cannot overrun the disk between two of them.
+   * Reserves space for a write until the next measurement, so that a burst cannot overrun the disk between two measurements.
    *
-   * @param mustFitCheckpoint False if room in the log is enough: for a delete, and for an entry that the leader has appended already.
-   * @returns false if it does not fit.
+   * @param mustFitCheckpoint False if space in the log is enough: for a delete, and for an entry that the leader has already appended.
+   * @returns false if the write does not fit.
    */
   claim(bytes: number, mustFitCheckpoint: boolean): boolean {
     const shortage = this.#shortage
@@ -192,55 +197,58 @@ export class SpaceWatch {
     return fits
   }
 
-  /** Called just before a checkpoint is cut. */
+  /** Called just before a checkpoint is taken. */
   roomForCheckpoint(): CheckpointCapacity {
     const shortage = this.#shortage
     // A start replays the changes that a full disk kept out of the last checkpoint. They may still not fit.
-    if (shortage === undefined) return this.#hasLooked ? 'enough' : 'none'
+    if (shortage === undefined) return this.#hasPolled ? 'enough' : 'none'
     const appliedBytes = Math.max(0, this.#parts.replica.store.unsavedBytes - shortage.unsavedBytes)
     const freeBytes = shortage.freeBytes - this.#writtenSince(shortage) - appliedBytes
     if (fitsCheckpoint({ ...shortage, freeBytes })) return 'enough'
     const { keysOnlyCostBytes: reclaimCostBytes, isMostlyDeleted } = shortage
-    // The events of deletes hold the deleted values. If they had to fit too, deleting more keys would never help.
+    // Delete events hold the deleted values. If they had to fit too, deleting more keys would never help.
     if (!isMostlyDeleted || !fitsCheckpoint({ ...shortage, freeBytes, reclaimCostBytes })) return 'none'
     this.#parts.log.warn({}, HISTORY_DISCARDED)
     return 'keysOnly'
   }
 
   async poll(): Promise<void> {
-    if (this.#isLooking || this.#stopping?.aborted) return
-    this.#isLooking = true
-    this.#lookAtBytes = Number.POSITIVE_INFINITY
+    if (this.#isPolling || this.#stopping?.aborted) return
+    this.#isPolling = true
+    this.#repollAtBytes = Number.POSITIVE_INFINITY
     const claimedBytes = this.#claimedBytes
     const { writtenBytes } = this.#parts.disk
     const measured = await this.#measure()
-    this.#isLooking = false
-    this.#hasLooked = true
+    this.#isPolling = false
+    this.#hasPolled = true
     if (measured === undefined || this.#stopping?.aborted) return
     const { quotaBytes } = this.#parts
     const isResized = measured.diskBytes !== this.#measured?.diskBytes
     this.#measured = measured
     this.#peakBytes = Math.max(this.#peakBytes, measured.storeBytes)
     const { stage, allowance } = this
-    const now = judgeSpace(measured, quotaBytes, stage)
+    const now = evaluateSpace(measured, quotaBytes, stage)
     this.#space = now
     this.#claimedBytes -= claimedBytes
     this.#shortage = this.#shortageOf(measured, writtenBytes)
     this.#allowance = this.#shortage === undefined ? 'all' : allowanceOf(this.#shortage, allowance)
-    this.#lookAtBytes = this.#parts.disk.writtenBytes + Math.max(now.leftBytes * LOOK_PART, LOOK_BYTES_MIN)
-    this.#tell(now)
+    this.#repollAtBytes = this.#parts.disk.writtenBytes + Math.max(now.leftBytes * REPOLL_FRACTION, REPOLL_BYTES_MIN)
+    this.#updateAlarm(now)
     if (this.stage !== stage || this.#allowance !== allowance || isResized) this.#parts.changed()
     if (isCompactionDue(measured, this.#compacted, quotaBytes, this.stage)) void this.#compact(measured)
   }
 
-  #shortageOf(measured: Sample, writtenBytes: number): Shortage | undefined {
+  #shortageOf(measured: DiskSample, writtenBytes: number): Shortage | undefined {
     const { diskBytes, rawFreeBytes: freeBytes, storeBytes, checkpointBytes } = measured
     if (freeBytes >= reserveOf(diskBytes)) return undefined
     const { replica, quotaBytes, eventHistoryBytes } = this.#parts
     const { store } = replica
-    const { rowBytes, eventBytes } = estimateUnsaved(store, Math.min(eventHistoryBytes, shareOf(diskBytes, quotaBytes)))
+    const { rowBytes, eventBytes } = estimateUnsaved(
+      store,
+      Math.min(eventHistoryBytes, retentionShareOf(diskBytes, quotaBytes)),
+    )
     const mergeBytes = Math.min(storeBytes, checkpointBytes + rowBytes)
-    // What a running compaction has written is missing from the free space already.
+    // The output of a running compaction has already reduced the free space.
     const mergedBytes = Math.min(
       mergeBytes,
       Math.max(0, checkpointBytes - (this.#compactingFromBytes ?? checkpointBytes)),
@@ -261,46 +269,48 @@ export class SpaceWatch {
     return this.#parts.disk.writtenBytes - writtenBytes
   }
 
-  async #measure(): Promise<Sample | undefined> {
+  async #measure(): Promise<DiskSample | undefined> {
     const { disk, room, replica } = this.#parts
     try {
       const [found, sizes] = await Promise.all([room(), disk.sizes()])
       if (found === undefined) return undefined
-      const freeBytes = this.#highestSum(found.freeBytes + sizes.fileBytes) - sizes.fileBytes
+      const freeBytes = this.#maxRecentTotal(found.freeBytes + sizes.fileBytes) - sizes.fileBytes
       const storeBytes = replica.store.tree.bytes
       return { freeBytes, rawFreeBytes: found.freeBytes, diskBytes: found.allBytes, ...sizes, storeBytes }
     } catch (error) {
-      // It is closed at the end of a member.
+      // This is expected at shutdown, when the database is closed.
       this.#parts.log.debug({ err: error }, 'cannot determine the free disk space')
       return undefined
     }
   }
 
-  #highestSum(bytes: number): number {
+  #maxRecentTotal(bytes: number): number {
     const atMs = performance.now()
-    this.#sums = this.#sums.filter((sum) => sum.bytes > bytes && atMs - sum.atMs <= DIP_MS_MAX)
-    this.#sums.push({ atMs, bytes })
-    return (this.#sums[0] as { readonly bytes: number }).bytes
+    this.#recentTotals = this.#recentTotals.filter((sum) => sum.bytes > bytes && atMs - sum.atMs <= SMOOTHING_WINDOW_MS)
+    this.#recentTotals.push({ atMs, bytes })
+    return (this.#recentTotals[0] as { readonly bytes: number }).bytes
   }
 
-  #tell({ stage, bound }: Space): void {
+  #updateAlarm({ stage, bound }: SpaceStatus): void {
     const { alarms } = this.#parts.replica
     const warn = (why: string): void => alarms.warn('MUSTER_LOW_SPACE', `${why}: delete keys, or give it more room`)
-    if (this.lacksRoomForCopy) warn(NO_COPY)
-    else if (this.#allowance !== 'all') warn(WHY_OUT[this.#allowance])
-    else if (stage === 'low' || stage === 'full') warn(WHY[bound][stage])
+    if (this.lacksRoomForCopy) warn(NO_SPACE_FOR_COPY)
+    else if (this.#allowance !== 'all') warn(ALLOWANCE_MESSAGES[this.#allowance])
+    else if (stage === 'low' || stage === 'full') warn(STAGE_MESSAGES[bound][stage])
     else alarms.clear('MUSTER_LOW_SPACE')
   }
 
-  async #compact({ storeBytes, checkpointBytes, diskBytes }: Measured): Promise<void> {
+  async #compact({ storeBytes, checkpointBytes, diskBytes }: DiskMeasurement): Promise<void> {
     const { disk, log, replica } = this.#parts
     const startMs = performance.now()
     const isUrgent = this.isShort && checkpointBytes > storeBytes
-    const restMs = isUrgent ? URGENT_REST_MS : Math.max(this.#tookMs * REST_SHARES[this.stage], REST_MS_MIN)
-    if (this.#compactingFromBytes !== undefined || startMs - this.#endedMs < restMs) return
+    const pauseMs = isUrgent
+      ? URGENT_COMPACTION_PAUSE_MS
+      : Math.max(this.#compactionTookMs * COMPACTION_PAUSE_FACTORS[this.stage], COMPACTION_PAUSE_MS_MIN)
+    if (this.#compactingFromBytes !== undefined || startMs - this.#compactionEndedMs < pauseMs) return
     this.#compactingFromBytes = checkpointBytes
     try {
-      // What was deleted a moment ago may be in no checkpoint yet. Without deletes, waiting for one would only add garbage.
+      // Recent deletes may not be in a checkpoint yet. Without deletes, waiting for a checkpoint would only add garbage.
       if (hasShrunk(storeBytes, this.#peakBytes)) await new Promise<void>((done) => replica.requestCheckpoint(done))
       const { writtenBytes } = disk
       // If that checkpoint was deferred, LevelDB still copies the deleted keys.
@@ -308,7 +318,7 @@ export class SpaceWatch {
       const neededBytes = boundReclaimCost(Math.min(liveBytes, checkpointBytes), diskBytes)
       const after = (await disk.compact(neededBytes)) ? await this.#measure() : undefined
       if (after !== undefined) {
-        // What was deleted or overwritten meanwhile is still there.
+        // Data that were deleted or overwritten during the compaction still take space.
         const garbageBytes = Math.min(disk.writtenBytes - writtenBytes, Math.max(0, after.checkpointBytes - liveBytes))
         this.#compacted = { ...after, storeBytes: liveBytes, checkpointBytes: after.checkpointBytes - garbageBytes }
         this.#peakBytes = Math.max(liveBytes, after.storeBytes)
@@ -316,8 +326,8 @@ export class SpaceWatch {
     } catch (error) {
       log.warn({ err: error }, 'the database could not free disk space')
     }
-    this.#endedMs = performance.now()
-    this.#tookMs = this.#endedMs - startMs
+    this.#compactionEndedMs = performance.now()
+    this.#compactionTookMs = this.#compactionEndedMs - startMs
     this.#compactingFromBytes = undefined
     void this.poll()
   }

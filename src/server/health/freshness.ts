@@ -1,8 +1,8 @@
 /**
- * How old the data of this member may be.
+ * Tracks how stale this member's data may be.
  *
- * Owns: asking for a linearizable read twice a second. When one succeeds, the member has all that was acknowledged before it was asked.
- * Heartbeats would not show that: a member with a hung or full disk hears them too. Leaves to others: what clients are told (`http/`).
+ * It issues a linearizable read twice a second. When one succeeds, the member has every write that was acknowledged before the read began.
+ * Heartbeats would not prove that, since a member with a hung or full disk receives them too.
  */
 
 import type { FreshnessView } from '../../http/ports.ts'
@@ -11,30 +11,30 @@ import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 
 const POLL_INTERVAL_MS = 500
-/** Beyond two election timeouts, which an ordinary failover may take. */
+/** The staleness threshold is this plus two election timeouts, which an ordinary failover may take. */
 const STALE_MS_BASE = 3_000
-/** Whoever begins to wait at a stale member is sent away within so many looks. At once would make its loop spin. */
-const REMIND_LOOKS = 10
+/** A stale member ends waiting requests once in this many polls. Ending them at once would make clients retry in a tight loop. */
+const EVICT_EVERY_POLLS = 10
 
-const STALE =
+const STALE_MESSAGE =
   'this member is stale: it cannot confirm that its data is current. Check its disk, and whether it reaches a majority. Until then it serves what it has, and sends watchers to other members'
 
 export interface FreshnessListener {
-  sendWaitersAway(): void
+  onStale(): void
   membersChanged(): void
 }
 
 export class Freshness implements FreshnessView {
   isStale = false
-  /** Until then `ageMs` counts from the start of the process, though the data may be much older. */
+  /** Until the first confirmation, `ageMs` counts from the start of the process, though the data may be much older. */
   wasConfirmed = false
   readonly #replica: Pick<Replica, 'quorumRead' | 'alarms' | 'members' | 'store'>
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #staleMs: number
   #confirmedMs: number
-  #isAsking = false
-  /** Looks in a row that found it too old. */
-  #oldLooks = 0
+  #isProbing = false
+  /** The number of consecutive polls that found the data too old. */
+  #stalePolls = 0
 
   constructor(
     replica: Pick<Replica, 'quorumRead' | 'alarms' | 'members' | 'store'>,
@@ -51,7 +51,7 @@ export class Freshness implements FreshnessView {
     return this.#replica.members.isAlone ? 0 : Math.round(this.#clock.monotonicMs() - this.#confirmedMs)
   }
 
-  begin(listener: FreshnessListener, stopping: AbortSignal): void {
+  start(listener: FreshnessListener, stopping: AbortSignal): void {
     const { members } = this.#replica.store
     let { version } = members
     every(POLL_INTERVAL_MS, stopping, () => {
@@ -63,41 +63,41 @@ export class Freshness implements FreshnessView {
 
   /** A linearizable read that also counts as a confirmation. */
   confirm(done: (isConfirmed: boolean) => void, waitMsMax?: number): void {
-    const askedMs = this.#clock.monotonicMs()
-    this.#replica.quorumRead((refused) => {
-      if (refused === undefined) this.#confirmed(askedMs)
-      done(refused === undefined)
+    const startedMs = this.#clock.monotonicMs()
+    this.#replica.quorumRead((failure) => {
+      if (failure === undefined) this.#recordConfirmation(startedMs)
+      done(failure === undefined)
     }, waitMsMax)
   }
 
-  #confirmed(atMs: number): void {
+  #recordConfirmation(atMs: number): void {
     this.#confirmedMs = Math.max(this.#confirmedMs, atMs)
     this.wasConfirmed = true
     if (this.ageMs > this.#staleMs) return
-    this.#oldLooks = 0
+    this.#stalePolls = 0
     this.isStale = false
     this.#replica.alarms.clear('MUSTER_STALE')
   }
 
   #poll(listener: FreshnessListener): void {
-    if (this.#replica.members.isAlone) this.#confirmed(this.#clock.monotonicMs())
-    else this.#ask()
+    if (this.#replica.members.isAlone) this.#recordConfirmation(this.#clock.monotonicMs())
+    else this.#probe()
     if (this.ageMs <= this.#staleMs) return
-    this.#oldLooks += 1
-    // Not at the first look: a process that was paused gets the time to ask.
-    if (this.#oldLooks % REMIND_LOOKS !== 2) return
+    this.#stalePolls += 1
+    // Wait for the second poll, so that a process that was paused has time to complete a read.
+    if (this.#stalePolls % EVICT_EVERY_POLLS !== 2) return
     this.isStale = true
-    this.#replica.alarms.warn('MUSTER_STALE', STALE)
-    listener.sendWaitersAway()
+    this.#replica.alarms.warn('MUSTER_STALE', STALE_MESSAGE)
+    listener.onStale()
   }
 
-  #ask(): void {
-    if (this.#isAsking) return
-    this.#isAsking = true
+  #probe(): void {
+    if (this.#isProbing) return
+    this.#isProbing = true
     this.confirm((isConfirmed) => {
-      this.#isAsking = false
-      // One that has waited through an outage proves little.
-      if (isConfirmed && this.isStale) this.#ask()
+      this.#isProbing = false
+      // A read that was pending throughout an outage confirms only an old time, so probe again at once.
+      if (isConfirmed && this.isStale) this.#probe()
     })
   }
 }

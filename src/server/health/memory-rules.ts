@@ -1,93 +1,106 @@
 /**
- * How much of a member's memory the store may take, and what follows as it comes close. Pure.
+ * Computes how much of a member's memory the store may use, and the stage (ample, low, full, out) that results. Pure.
  *
- * Owns: the numbers. `docs/capacity.md` tells them to operators, with the measurements behind them. Leaves to others: how much memory there is
- * (`platform/supervisor/memory-limit.ts`), counting the store (`store/tree/footprint.ts`), watching it (`memory.ts`).
+ * `docs/capacity.md` documents these numbers and the measurements behind them. `memory.ts` applies them.
  */
 import type { CapacityStage } from '../../peer/vitals.ts'
 
 const MIB = 1024 * 1024
 
-/** Node.js, the code and LevelDB take this much whatever is stored. */
+/** Node.js, the code and LevelDB need this much regardless of the data. */
 const RESERVE_BYTES = 256 * MIB
-/** Of the rest. A member that receives a snapshot holds the store twice, and the last third is for the catalog, garbage, the log and requests. */
-const STORE_PART = 1 / 3
-/** Of all memory: a member that has little more than the reserve still holds a small store. */
-const STORE_PART_MIN = 1 / 8
+/**
+ * The store's fraction of the remaining memory. A member that receives a snapshot holds the store twice, and the last third is for the
+ * catalog, garbage, the log and requests.
+ */
+const STORE_FRACTION = 1 / 3
+/** The store's minimum fraction of total memory, so that a member with little more than the reserve can still hold a small store. */
+const STORE_FRACTION_MIN = 1 / 8
 
-/** Sizes of the store, as multiples of its limit. */
+/** The store size at which the warning starts. This and the following thresholds are multiples of the store's limit. */
 const WARNING_FROM = 3 / 4
-/** So much has to be deleted before a stage is left, or every other write would change it. */
-const RELIEF = 1 / 64
-/** Only the clients of a member that does not know the limit get it so far. */
+/** This much must be deleted before a stage is left. Otherwise the stage would flap with every other write. */
+const HYSTERESIS = 1 / 64
+/** The threshold of the stage `out`. Only writes through a member that does not enforce the limit can reach it. */
 const OUT_FROM = 2
-/** No member knows what the others have let in, so together they may take the store so far past its limit. */
+/** Members admit writes independently, so together they may exceed the limit by this much. */
 const EXCESS_MAX = 1 / 8
-/** The store in use and a snapshot together. */
+/** The limit for the current store and an incoming snapshot together. */
 const WITH_SNAPSHOT_MAX = 2 * (1 + EXCESS_MAX)
-/** While all members together have let in so much that is not applied yet, further writes wait. */
+/** Further writes wait while the members together have admitted this much that is not applied yet. */
 const PENDING_MAX = 1 / 16
-/** A transaction is held so many times: rehearsed, made, and on its way into a checkpoint. */
+/** A transaction is in memory this many times: in the dry run, applied, and on its way into a checkpoint. */
 const WRITE_COPIES = 3
-/** Of all memory: a member may always hold so much. Data from before the limits may be that large, and have to load. */
-const HELD_PART_MIN = 1 / 2
+/**
+ * A member may always use this fraction of total memory for the store. Data that predate the limits may be that large, and must still load.
+ */
+const ALWAYS_ALLOWED_FRACTION = 1 / 2
 
-/** Of all memory: each queue of writes, and the log, which may grow to four times its part. */
-const QUEUE_PART = 1 / 16
-const LOG_PART = 1 / 32
+/** The fractions of total memory for each write queue, and for the log, which may grow to four times its fraction. */
+const QUEUE_FRACTION = 1 / 16
+const LOG_FRACTION = 1 / 32
 /** Two of the largest requests fit into any queue. */
 const QUEUE_BYTES_MIN = 32 * MIB
-/** Commands that one turn applies. Each directory of a deep key is a node with its whole path: up to 128 times the command. */
-const TURN_PART = 1 / 4096
+/**
+ * The fraction of total memory for the commands that one replica iteration applies. Each directory of a deep key is a node with its whole
+ * path, so the result can be 128 times the command's size.
+ */
+const ITERATION_FRACTION = 1 / 4096
 
-/** Of all memory: what the catalog keeps beside its entries, which take less than their keys do. */
-const CATALOG_PART = 1 / 64
-/** The two keys of an instance that an agent has registered take at least so much of the store. Watching it for mass expiry takes a third of that. */
+/** The fraction of total memory for the catalog's data other than its entries, which are smaller than their keys. */
+const CATALOG_FRACTION = 1 / 64
+/**
+ * The minimum size in the store of the two keys of an instance that an agent has registered. Tracking the instance for mass expiry takes a
+ * third of that.
+ */
 const INSTANCE_BYTES_MIN = 750
 
-/** The size of the store from which it may not grow. */
+/** The size at which the store may no longer grow. */
 export function storeLimitOf(memoryBytes: number): number {
-  return Math.floor(Math.max((memoryBytes - RESERVE_BYTES) * STORE_PART, memoryBytes * STORE_PART_MIN))
+  return Math.floor(Math.max((memoryBytes - RESERVE_BYTES) * STORE_FRACTION, memoryBytes * STORE_FRACTION_MIN))
 }
 
-/** Up to `full`. @param before The stage until now. */
-export function judgeMemory(storeBytes: number, limitBytes: number, before: CapacityStage): CapacityStage {
+/** Returns at most `full`. @param before The previous stage. */
+export function memoryStageOf(storeBytes: number, limitBytes: number, before: CapacityStage): CapacityStage {
   const used = storeBytes / limitBytes
-  if (used >= (before === 'full' || before === 'out' ? 1 - RELIEF : 1)) return 'full'
-  return used >= (before === 'ample' ? WARNING_FROM : WARNING_FROM - RELIEF) ? 'low' : 'ample'
+  if (used >= (before === 'full' || before === 'out' ? 1 - HYSTERESIS : 1)) return 'full'
+  return used >= (before === 'ample' ? WARNING_FROM : WARNING_FROM - HYSTERESIS) ? 'low' : 'ample'
 }
 
-/** What the writes that one member waits for may add. @param leftBytes Up to the limit. */
+/** How much one member's pending writes may add in total. @param leftBytes The space left below the limit. */
 export function pendingBytesMax(leftBytes: number, limitBytes: number, voters: number): number {
   return Math.min(leftBytes, limitBytes * PENDING_MAX) / voters
 }
 
-/** The most that one write may add. Each voter may let in such a one at the same moment. */
+/** The most that one write may add. Every voter may admit such a write at the same moment. */
 export function writeBytesMax(leftBytes: number, limitBytes: number, voters: number): number {
   return (leftBytes + limitBytes * EXCESS_MAX) / Math.max(voters, WRITE_COPIES)
 }
 
-/** Whether a member has to stop taking changes, to stay alive. */
-export function isOut(storeBytes: number, memoryBytes: number): boolean {
-  return storeBytes >= Math.max(storeLimitOf(memoryBytes) * OUT_FROM, memoryBytes * HELD_PART_MIN)
+/** Whether a member must stop accepting changes to avoid running out of memory. */
+export function isOutOfMemory(storeBytes: number, memoryBytes: number): boolean {
+  return storeBytes >= Math.max(storeLimitOf(memoryBytes) * OUT_FROM, memoryBytes * ALWAYS_ALLOWED_FRACTION)
 }
 
 export function fitsWithSnapshot(storeBytes: number, snapshotBytes: number, memoryBytes: number): boolean {
-  const heldBytesMax = Math.max(storeLimitOf(memoryBytes) * WITH_SNAPSHOT_MAX, memoryBytes * HELD_PART_MIN)
+  const heldBytesMax = Math.max(storeLimitOf(memoryBytes) * WITH_SNAPSHOT_MAX, memoryBytes * ALWAYS_ALLOWED_FRACTION)
   return storeBytes + snapshotBytes <= heldBytesMax
 }
 
-/** Instances that are watched for mass expiry. */
+/** The maximum number of instances that are tracked for mass expiry. */
 export function leasesMaxOf(memoryBytes: number): number {
   return Math.floor(storeLimitOf(memoryBytes) / INSTANCE_BYTES_MIN)
 }
 
-/** What the other holders of memory may take at most, in bytes. Their own bounds apply where those are lower. */
+/**
+ * The memory limits of the other consumers, in bytes. `turn` is for one replica iteration. Each consumer's own limit applies if it is
+ * lower.
+ */
 export function memorySharesOf(memoryBytes: number): Readonly<Record<'queue' | 'log' | 'turn' | 'catalog', number>> {
   return {
-    queue: Math.max(Math.floor(memoryBytes * QUEUE_PART), QUEUE_BYTES_MIN),
-    log: Math.floor(memoryBytes * LOG_PART),
-    turn: Math.ceil(memoryBytes * TURN_PART),
-    catalog: Math.floor(memoryBytes * CATALOG_PART),
+    queue: Math.max(Math.floor(memoryBytes * QUEUE_FRACTION), QUEUE_BYTES_MIN),
+    log: Math.floor(memoryBytes * LOG_FRACTION),
+    turn: Math.ceil(memoryBytes * ITERATION_FRACTION),
+    catalog: Math.floor(memoryBytes * CATALOG_FRACTION),
   }
 }

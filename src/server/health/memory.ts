@@ -1,31 +1,38 @@
 /**
- * The memory that this member has for the store, watched while it is used up.
+ * Monitors the store's memory use. It tracks the stage and its warning, the admitted writes that are not applied yet, and whether a
+ * snapshot fits.
  *
- * Owns: the stage and its warning, the writes that were let in and are not applied yet, and whether a snapshot fits. Leaves to others: the
- * numbers (`memory-rules.ts`), the limits of the other members (`peer-vitals.ts`), refusing (`clients/write-gate.ts`).
+ * The thresholds are in `memory-rules.ts`. `peer-vitals.ts` supplies the other members' limits, and `clients/write-gate.ts` rejects writes.
  */
 
 import type { CapacityStage, MemberVitals } from '../../peer/vitals.ts'
 import { every } from '../../platform/every.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
-import { fitsWithSnapshot, isOut, judgeMemory, pendingBytesMax, storeLimitOf, writeBytesMax } from './memory-rules.ts'
+import {
+  fitsWithSnapshot,
+  isOutOfMemory,
+  memoryStageOf,
+  pendingBytesMax,
+  storeLimitOf,
+  writeBytesMax,
+} from './memory-rules.ts'
 
-/** The store also changes by the writes of other members' clients, and by expiry. Milliseconds. */
+/** Polling is needed because the store also changes through other members' writes and through expiry. */
 const POLL_INTERVAL_MS = 100
 
 export interface MemoryParts {
-  /** What this process may use. */
+  /** The memory that this process may use. */
   readonly memoryBytes: number
   readonly replica: {
     readonly alarms: Pick<Alarms, 'warn' | 'clear'>
     readonly store: { readonly tree: { readonly bytes: number }; readonly appliedIndex: number }
     readonly commitIndex: number
   }
-  /** The stage is another one, or `isFull` is. */
+  /** Called when `stage` or `isFull` has changed. */
   changed(): void
 }
 
-const WHY = {
+const STAGE_MESSAGES = {
   low: 'the keys are filling the memory of this member',
   full: 'the keys take all the memory that this member has for them',
   out: 'the keys take far more memory than this member has for them, so it takes no changes while the others have room',
@@ -34,20 +41,20 @@ const NO_SNAPSHOT =
   'this member cannot catch up, because the snapshot of the leader does not fit into its memory: give it as much memory as the others'
 
 export class MemoryWatch {
-  /** The size of the store up to which this member's own memory is enough. */
+  /** The largest store that fits in this member's own memory. */
   readonly ownLimitBytes: number
   readonly #parts: MemoryParts
   #limitBytes: number
   #isLimitedByDisk = false
   #voters = 1
   #stage: CapacityStage = 'ample'
-  /** Of the store against `limitBytes`. */
-  #sharedStage: CapacityStage = 'ample'
-  /** What the writes that wait will add. */
+  /** The stage of the store relative to `limitBytes`. */
+  #clusterStage: CapacityStage = 'ample'
+  /** The bytes that pending writes will add. */
   #pendingBytes = 0
-  /** The same of writes that timed out, until this member has applied all that it knows to be committed. */
-  #doubtfulBytes = 0
-  /** The applied index at which a snapshot did not fit, for as long as the member has not got further. */
+  /** The bytes that timed-out writes may still add. Reset once this member has applied all entries that it knows to be committed. */
+  #timedOutBytes = 0
+  /** The applied index at which a snapshot did not fit. Cleared when the member makes progress. */
   #stuckAtIndex: number | undefined
 
   constructor(parts: MemoryParts) {
@@ -69,42 +76,42 @@ export class MemoryWatch {
     return this.#isLimitedByDisk
   }
 
-  /** Of this member's own memory. */
+  /** The stage relative to this member's own memory. */
   get stage(): CapacityStage {
     return this.#stage
   }
 
   /** Whether the store has reached `limitBytes`. */
   get isFull(): boolean {
-    return this.#sharedStage === 'full'
+    return this.#clusterStage === 'full'
   }
 
-  begin(stopping: AbortSignal): void {
+  start(stopping: AbortSignal): void {
     every(POLL_INTERVAL_MS, stopping, () => this.poll())
     this.poll()
   }
 
-  /** @param told by the voters. The size of a disk limits the store just as memory does. */
-  share(voters: number, told: readonly Pick<MemberVitals, 'storeLimit' | 'limitedBy'>[]): void {
+  /** @param vitals as reported by the voters. The size of a disk limits the store just as memory does. */
+  setVoterLimits(voters: number, vitals: readonly Pick<MemberVitals, 'storeLimit' | 'limitedBy'>[]): void {
     this.#voters = Math.max(1, voters)
-    this.#limitBytes = Math.min(this.ownLimitBytes, ...told.flatMap(({ storeLimit }) => storeLimit ?? []))
-    this.#isLimitedByDisk = told.some(
+    this.#limitBytes = Math.min(this.ownLimitBytes, ...vitals.flatMap(({ storeLimit }) => storeLimit ?? []))
+    this.#isLimitedByDisk = vitals.some(
       ({ storeLimit, limitedBy }) => storeLimit === this.#limitBytes && limitedBy === 'disk',
     )
   }
 
   /**
-   * Whether a write that adds so much may be proposed. If so, `release` is due when it is answered. `later`: not before another one is
-   * released.
+   * Reserves memory for a write that adds `bytes`. After `reserved`, the caller must call `release` when the write completes. `later` means
+   * that another write must be released first.
    */
   reserve(bytes: number): 'reserved' | 'later' | 'refused' {
-    const leftBytes = this.#limitBytes - this.#storeBytes - this.#doubtfulBytes
+    const leftBytes = this.#limitBytes - this.#storeBytes - this.#timedOutBytes
     if (this.#pendingBytes > 0 && this.#pendingBytes >= pendingBytesMax(leftBytes, this.#limitBytes, this.#voters))
       return 'later'
     if (this.isFull || leftBytes <= 0) {
-      // The warning never comes after the refusal, and a delete counts at once.
+      // Poll now, so that the warning precedes the rejection and a delete takes effect at once.
       this.poll()
-      if (this.isFull || this.#storeBytes + this.#doubtfulBytes >= this.#limitBytes) return 'refused'
+      if (this.isFull || this.#storeBytes + this.#timedOutBytes >= this.#limitBytes) return 'refused'
     }
     const bytesMax = writeBytesMax(leftBytes, this.#limitBytes, this.#voters)
     if (this.#pendingBytes + bytes > bytesMax) return bytes > bytesMax ? 'refused' : 'later'
@@ -112,31 +119,31 @@ export class MemoryWatch {
     return 'reserved'
   }
 
-  /** @param isDecided False: it may still be applied. */
+  /** @param isDecided False if the write may still be applied. */
   release(bytes: number, isDecided: boolean): void {
     this.#pendingBytes -= bytes
-    if (!isDecided) this.#doubtfulBytes += bytes
+    if (!isDecided) this.#timedOutBytes += bytes
   }
 
-  /** Whether a snapshot of which so much has arrived fits beside the store. */
+  /** Whether the `bytes` of a snapshot received so far fit in memory beside the store. */
   admitSnapshot(bytes: number): boolean {
     if (fitsWithSnapshot(this.#storeBytes, bytes, this.memoryBytes)) return true
     this.#stuckAtIndex = this.#parts.replica.store.appliedIndex
-    this.#tell()
+    this.#updateAlarm()
     return false
   }
 
   poll(): void {
     const { store, commitIndex } = this.#parts.replica
-    if (store.appliedIndex >= commitIndex) this.#doubtfulBytes = 0
-    const hasMovedOn = this.#stuckAtIndex !== undefined && store.appliedIndex > this.#stuckAtIndex
-    if (hasMovedOn) this.#stuckAtIndex = undefined
+    if (store.appliedIndex >= commitIndex) this.#timedOutBytes = 0
+    const hasProgressed = this.#stuckAtIndex !== undefined && store.appliedIndex > this.#stuckAtIndex
+    if (hasProgressed) this.#stuckAtIndex = undefined
     const [stage, wasFull] = [this.#stage, this.isFull]
-    this.#stage = isOut(store.tree.bytes, this.memoryBytes)
+    this.#stage = isOutOfMemory(store.tree.bytes, this.memoryBytes)
       ? 'out'
-      : judgeMemory(store.tree.bytes, this.ownLimitBytes, stage)
-    this.#sharedStage = judgeMemory(store.tree.bytes, this.#limitBytes, this.#sharedStage)
-    if (this.#stage !== stage || hasMovedOn) this.#tell()
+      : memoryStageOf(store.tree.bytes, this.ownLimitBytes, stage)
+    this.#clusterStage = memoryStageOf(store.tree.bytes, this.#limitBytes, this.#clusterStage)
+    if (this.#stage !== stage || hasProgressed) this.#updateAlarm()
     if (this.#stage !== stage || this.isFull !== wasFull) this.#parts.changed()
   }
 
@@ -144,12 +151,13 @@ export class MemoryWatch {
     return this.#parts.replica.store.tree.bytes
   }
 
-  #tell(): void {
+  #updateAlarm(): void {
     const { alarms } = this.#parts.replica
     const limit = `it has ${mebibytes(this.memoryBytes)}, enough for a store of ${mebibytes(this.ownLimitBytes)}`
     if (this.#stuckAtIndex !== undefined) alarms.warn('MUSTER_LOW_MEMORY', `${NO_SNAPSHOT} (${limit})`)
     else if (this.#stage === 'ample') alarms.clear('MUSTER_LOW_MEMORY')
-    else alarms.warn('MUSTER_LOW_MEMORY', `${WHY[this.#stage]}: delete keys, or give it more memory (${limit})`)
+    else
+      alarms.warn('MUSTER_LOW_MEMORY', `${STAGE_MESSAGES[this.#stage]}: delete keys, or give it more memory (${limit})`)
   }
 }
 

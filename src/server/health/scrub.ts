@@ -1,8 +1,8 @@
 /**
- * The data on the disk are read again from time to time, and written anew from memory if they are damaged.
+ * Periodically verifies the data on disk, and rewrites them from memory if they are damaged. Raises an alarm if that does not help.
  *
- * Owns: when, how fast, and the alarm if writing them anew does not help. Damage to a file that nobody reads would be found at the next
- * start, when memory no longer has what it held. Leaves to others: what is checked (`disk/verify.ts`), the repair (`replica/driver.ts`).
+ * Otherwise damage in a file that is never read would be found only at the next start, when memory no longer has a copy. `disk/verify.ts`
+ * does the checking, and `replica/driver.ts` the repair.
  */
 
 import { setTimeout as wait } from 'node:timers/promises'
@@ -14,15 +14,18 @@ import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Damage } from '../../store/errors.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
-export interface ScrubPace {
-  /** From the start, which has read everything, and from the end of one pass to the next. */
-  readonly restMs: number
-  /** Too high: clients wait for the disk. Too low: a pass over much data takes days. A megabyte costs a millisecond or two of the loop. */
+export interface ScrubSchedule {
+  /** The delay between passes, and before the first pass, since startup has just read everything. */
+  readonly intervalMs: number
+  /**
+   * If too high, clients wait for the disk. If too low, a pass over much data takes days. A megabyte blocks the event loop for a
+   * millisecond or two.
+   */
   readonly bytesPerSecond: number
 }
 
-const SCRUB_PACE: ScrubPace = { restMs: 3_600_000, bytesPerSecond: 4 * 1024 * 1024 }
-/** A damaged segment stays while it has an entry that is not applied, so one repair may not be enough. */
+const SCRUB_SCHEDULE: ScrubSchedule = { intervalMs: 3_600_000, bytesPerSecond: 4 * 1024 * 1024 }
+/** A damaged segment is kept while it has an unapplied entry, so one repair may not be enough. */
 const REPAIRS_MAX = 3
 
 export interface ScrubParts {
@@ -30,56 +33,58 @@ export interface ScrubParts {
   readonly driver: Pick<Driver, 'repair'>
   readonly replica: { readonly alarms: Pick<Alarms, 'raise' | 'clear'>; readonly store: Pick<StateMachine, 'history'> }
   readonly log: Log
-  readonly pace?: ScrubPace
+  readonly schedule?: ScrubSchedule
 }
 
 export class Scrub {
   readonly #parts: ScrubParts
-  readonly #pace: ScrubPace
-  readonly #end = new AbortController()
-  /** Ends the rest between two passes. */
-  #hurry = new AbortController()
+  readonly #schedule: ScrubSchedule
+  readonly #shutdown = new AbortController()
+  /** Interrupts the delay between two passes. */
+  #wakeUp = new AbortController()
   #running: Promise<void> = Promise.resolve()
   #checkedBytes = 0
   #damages = 0
 
   constructor(parts: ScrubParts) {
     this.#parts = parts
-    this.#pace = parts.pace ?? SCRUB_PACE
+    this.#schedule = parts.schedule ?? SCRUB_SCHEDULE
   }
 
-  begin(): void {
+  start(): void {
     this.#running = this.#run()
   }
 
-  /** Begins the next pass now. Whoever takes a snapshot or a backup should learn of damage too, though neither is read from the disk. */
-  hurry(): void {
-    this.#hurry.abort()
+  /**
+   * Starts the next pass now. Snapshots and backups are not read from the disk, but an operator who takes one should still learn of damage.
+   */
+  runNow(): void {
+    this.#wakeUp.abort()
   }
 
-  measure(metrics: Metrics): void {
+  registerMetrics(metrics: Metrics): void {
     metrics.counter('muster_disk_checked_bytes_total', 'Bytes of data on disk that were checked for damage.', () => {
       return this.#checkedBytes
     })
     metrics.counter('muster_disk_damages_total', 'Checks of the data on disk that found damage.', () => this.#damages)
   }
 
-  /** Resolves when no file is open any more. */
+  /** Resolves once all files are closed. */
   stop(): Promise<void> {
-    this.#end.abort()
-    this.#hurry.abort()
+    this.#shutdown.abort()
+    this.#wakeUp.abort()
     return this.#running
   }
 
   async #run(): Promise<void> {
     const { disk, driver, log } = this.#parts
     if (disk.needsRepair) await driver.repair()
-    while (!this.#end.signal.aborted) {
-      await wait(this.#pace.restMs, undefined, { signal: this.#hurry.signal, ref: false }).catch(() => {})
-      if (this.#end.signal.aborted) return
-      this.#hurry = new AbortController()
+    while (!this.#shutdown.signal.aborted) {
+      await wait(this.#schedule.intervalMs, undefined, { signal: this.#wakeUp.signal, ref: false }).catch(() => {})
+      if (this.#shutdown.signal.aborted) return
+      this.#wakeUp = new AbortController()
       await this.#pass().catch((error: unknown) => {
-        if (!this.#end.signal.aborted) log.warn({ err: error }, 'cannot read the data on the disk again')
+        if (!this.#shutdown.signal.aborted) log.warn({ err: error }, 'cannot read the data on the disk again')
       })
     }
   }
@@ -100,21 +105,21 @@ export class Scrub {
       replica.alarms.clear('MUSTER_DATA_DAMAGED')
       return
     }
-    const way = 'restart it with --damaged-data=rejoin, or, if it is alone, save a snapshot first'
+    const advice = 'restart it with --damaged-data=rejoin, or, if it is alone, save a snapshot first'
     replica.alarms.raise(
       'MUSTER_DATA_DAMAGED',
-      `${damage.file} has changed on the disk (${damage.what}), and rewriting the data did not help; this member may not start on them again: ${way}`,
+      `${damage.file} has changed on the disk (${damage.what}), and rewriting the data did not help; this member may not start on them again: ${advice}`,
     )
   }
 
   async #verify(): Promise<Damage | undefined> {
     const { disk, replica } = this.#parts
     const { history } = replica.store
-    const { signal } = this.#end
+    const { signal } = this.#shutdown
     signal.throwIfAborted()
     const { damage, lostTo } = await disk.verify(async (bytes, isUrgent) => {
       this.#checkedBytes += bytes
-      await wait(isUrgent ? 0 : (bytes / this.#pace.bytesPerSecond) * 1000, undefined, { signal })
+      await wait(isUrgent ? 0 : (bytes / this.#schedule.bytesPerSecond) * 1000, undefined, { signal })
     })
     history.clear(lostTo)
     return damage

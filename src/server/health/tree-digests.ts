@@ -1,16 +1,16 @@
 /**
- * Digests of this member's tree at a given index of the log, made while it serves.
+ * Computes the digest of this member's tree at a given log index, while the member keeps serving.
  *
- * Owns: the pace of the hashing: a millisecond of work, then a rest four times as long. One at a time: whoever asks last is served,
- * since who asked before has given up or leads no more.
+ * It hashes for a millisecond and then pauses for four times as long. A new request cancels the previous one, whose sender has timed out or
+ * is no longer the leader.
  */
-import { setTimeout as rest } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { DigestUnavailable } from '../../peer/comparison.ts'
 import { ChecksumSamples } from '../../store/checksums/checksum-samples.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
 const WORK_MS = 1
-const REST_PER_WORK = 4
+const PAUSE_PER_WORK = 4
 
 export interface OwnDigest {
   readonly digest: string
@@ -26,7 +26,7 @@ export class TreeDigests {
     this.#store = store
   }
 
-  /** Time for which all of it held the loop so far, milliseconds. */
+  /** The total time for which hashing has blocked the event loop. */
   get workedMs(): number {
     return this.#workedMs
   }
@@ -34,20 +34,20 @@ export class TreeDigests {
   /**
    * Waits at most `waitMsMax` for the index.
    *
-   * @throws the reason of `signal`, or an AbortError when somebody else asks.
+   * @throws the reason of `signal`, or an AbortError if a newer request arrives.
    */
   async at(index: number, waitMsMax: number, signal: AbortSignal): Promise<OwnDigest | DigestUnavailable> {
     this.#current.abort()
     this.#current = new AbortController()
-    const given = AbortSignal.any([signal, this.#current.signal])
-    given.throwIfAborted()
+    const combinedSignal = AbortSignal.any([signal, this.#current.signal])
+    combinedSignal.throwIfAborted()
     const landmarks = new ChecksumSamples()
-    const steps = await this.#stepsAt(index, landmarks, waitMsMax, given)
-    return typeof steps === 'string' ? steps : { digest: await this.#finish(steps, given), landmarks }
+    const steps = await this.#stepsAt(index, landmarks, waitMsMax, combinedSignal)
+    return typeof steps === 'string' ? steps : { digest: await this.#runSteps(steps, combinedSignal), landmarks }
   }
 
-  /** Gives up what is being made. */
-  end(): void {
+  /** Cancels the digest in progress. */
+  cancel(): void {
     this.#current.abort()
   }
 
@@ -64,37 +64,37 @@ export class TreeDigests {
       }
       const abort = (): void => {
         finish()
-        forget()
+        unsubscribe()
         reject(signal.reason)
       }
       const timer = setTimeout(() => {
         finish()
-        forget()
+        unsubscribe()
         resolve('behind')
       }, waitMsMax)
       signal.addEventListener('abort', abort)
-      const forget = this.#store.atIndex(index, (isExact) => {
+      const unsubscribe = this.#store.atIndex(index, (isExact) => {
         finish()
-        resolve(isExact ? this.#working(() => this.#store.digestSteps(landmarks)) : 'passed')
+        resolve(isExact ? this.#timed(() => this.#store.digestSteps(landmarks)) : 'passed')
       })
     })
   }
 
-  async #finish(steps: Generator<void, string, void>, signal: AbortSignal): Promise<string> {
+  async #runSteps(steps: Generator<void, string, void>, signal: AbortSignal): Promise<string> {
     for (;;) {
       const beforeMs = this.#workedMs
-      const next = this.#working(() => {
+      const next = this.#timed(() => {
         const endMs = performance.now() + WORK_MS
         let step = steps.next()
         while (step.done !== true && performance.now() < endMs) step = steps.next()
         return step
       })
       if (next.done === true) return next.value
-      await rest((this.#workedMs - beforeMs) * REST_PER_WORK, undefined, { signal })
+      await sleep((this.#workedMs - beforeMs) * PAUSE_PER_WORK, undefined, { signal })
     }
   }
 
-  #working<T>(work: () => T): T {
+  #timed<T>(work: () => T): T {
     const startMs = performance.now()
     const result = work()
     this.#workedMs += performance.now() - startMs

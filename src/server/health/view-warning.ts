@@ -1,11 +1,14 @@
-/** The warning that a view of the keys leaves something out, because the whole would take too much memory or time. */
+/**
+ * Warns that a view derived from the keys (the catalog, DNS and so on) is incomplete, because the full view would take too much memory or
+ * time.
+ */
 import type { Alarms } from '../../replica/health/alarms.ts'
 
-/** A view is only computed when it is asked for, so the warning lasts for a while after the last time. */
-const WARNED_MS = 10 * 60_000
+/** A view is computed only on request, so the warning lasts for a while after the last occurrence. */
+const WARNING_MS = 10 * 60_000
 
-/** Anybody can read alarms, so they name no service. */
-const LEFT_OUT = {
+/** Alarms can be read without a login, so these messages name no service. */
+const MESSAGES = {
   catalog: 'the catalog leaves out instances of a service that has too many',
   tags: "Consul's list of services leaves out tags of a service that has too many",
   consul: "an answer of Consul's API did not fit into memory",
@@ -13,32 +16,32 @@ const LEFT_OUT = {
   massExpiry: 'some instances are not watched for mass expiry, because there are too many',
 } as const
 
-export type View = keyof typeof LEFT_OUT
+export type DerivedView = keyof typeof MESSAGES
 
 export class ViewWarning {
   readonly #alarms: Pick<Alarms, 'warnOrClear'>
-  readonly #timers = new Map<View, NodeJS.Timeout>()
+  readonly #timers = new Map<DerivedView, NodeJS.Timeout>()
 
   constructor(alarms: Pick<Alarms, 'warnOrClear'>) {
     this.#alarms = alarms
   }
 
-  readonly incomplete = (view: View): void => {
+  readonly reportIncomplete = (view: DerivedView): void => {
     if (this.#timers.get(view)?.refresh() !== undefined) return
-    const over = (): void => {
+    const expire = (): void => {
       this.#timers.delete(view)
-      this.#tell()
+      this.#updateAlarm()
     }
-    this.#timers.set(view, setTimeout(over, WARNED_MS).unref())
-    this.#tell()
+    this.#timers.set(view, setTimeout(expire, WARNING_MS).unref())
+    this.#updateAlarm()
   }
 
-  end(): void {
+  stop(): void {
     for (const timer of this.#timers.values()) clearTimeout(timer)
   }
 
-  #tell(): void {
-    const text = Array.from(this.#timers.keys(), (view) => LEFT_OUT[view]).join('; ')
+  #updateAlarm(): void {
+    const text = Array.from(this.#timers.keys(), (view) => MESSAGES[view]).join('; ')
     const advice = 'look for a client that registers far too much, with muster discover'
     this.#alarms.warnOrClear('MUSTER_VIEW_INCOMPLETE', text === '' ? undefined : `${text}: ${advice}`)
   }

@@ -1,8 +1,9 @@
 /**
- * Which writes a member can afford with the disk space that is free. Pure.
+ * Decides which writes a member can afford with its free disk space (its allowance): all, only small ones, or only deletes. Pure.
  *
- * Every write takes space, also one that does not grow the store. Only a checkpoint and a compaction give it back, and both need space
- * first. So a member takes writes only while those two still fit. Deletes go on for longer, because they make the compaction smaller.
+ * Every write takes space, even if it does not grow the store. Only a checkpoint and a compaction free that space, and both need space
+ * first. So a member accepts writes only while those two still fit. The free space beyond them is the headroom. Deletes are accepted for
+ * longer, because they make the compaction smaller.
  */
 
 import { compactionMarginOf, floorOf, reserveOf } from '../../disk/spare-space.ts'
@@ -18,36 +19,39 @@ import type { StateMachine } from '../../store/state-machine.ts'
 const SMALL_WRITE_BYTES_MAX = 4096
 /** A written byte goes into the log and the checkpoint. Its event holds it too, beside the previous value. */
 export const WRITE_AMPLIFICATION = 4
-/** The headroom that each allowance needs, as a part of the floor. It absorbs the writes that are in flight when the allowance changes. */
-const HEADROOM_PARTS = { all: 1 / 2, small: 1 / 4 } as const
-/** Of the floor: not even deletes use this. It is kept for votes and expiry. */
-const LAST_PART = 1 / 32
-/** An allowance that was lost comes back with so many times its headroom. Otherwise it would change with every other write. */
+/**
+ * The headroom that each allowance needs, as a fraction of the minimum free space (`floorOf`). It absorbs the writes that are in flight
+ * when the allowance changes.
+ */
+const HEADROOM_FRACTIONS = { all: 1 / 2, small: 1 / 4 } as const
+/** The fraction of the minimum free space that not even deletes may use. It is kept for votes and expiry. */
+const UNTOUCHED_FRACTION = 1 / 32
+/** A lost allowance returns only at this multiple of its headroom. Otherwise it would flap with every other write. */
 const HYSTERESIS = 3 / 2
-/** The history keeps its window, and half as much again of older changes. */
+/** The history keeps its window, plus up to 50% more in older changes. */
 const HISTORY_FACTOR = 3 / 2
 
 export interface UnsavedStore extends Pick<StateMachine, 'unsavedBytes' | 'unsavedEvents'> {
   readonly tree: Pick<StateMachine['tree'], 'bytes' | 'changedRowBytes' | 'removedBytes'>
 }
 
-/** What was applied, and is in no checkpoint yet. */
-export interface Unsaved {
-  /** What the next checkpoint writes into LevelDB. */
+/** The sizes of changes that are applied but not yet in a checkpoint. */
+export interface UnsavedSizes {
+  /** The bytes that the next checkpoint writes to LevelDB. */
   readonly rowBytes: number
-  /** What it writes into the history. */
+  /** The bytes that the next checkpoint writes to the history. */
   readonly eventBytes: number
 }
 
 export interface DiskBudget {
   readonly diskBytes: number
   readonly freeBytes: number
-  /** What the next checkpoint and a compaction write before they delete anything. */
+  /** The bytes that the next checkpoint and a compaction write before they delete anything. */
   readonly reclaimCostBytes: number
 }
 
 /** @param historyBytes The size of the history's window. */
-export function estimateUnsaved(store: UnsavedStore, historyBytes: number): Unsaved {
+export function estimateUnsaved(store: UnsavedStore, historyBytes: number): UnsavedSizes {
   const { bytes, changedRowBytes, removedBytes } = store.tree
   const eventBytes = store.unsavedEvents().reduce((sum, event) => sum + rowBytes(event), 0)
   return {
@@ -65,10 +69,10 @@ export function boundReclaimCost(bytes: number, diskBytes: number): number {
   return Math.min(bytes, reserveOf(diskBytes) - floorOf(diskBytes))
 }
 
-/** @param before The allowance until now. */
+/** @param before The previous allowance. */
 export function allowanceOf(budget: DiskBudget, before: WriteAllowance): WriteAllowance {
-  const fits = (allowance: keyof typeof HEADROOM_PARTS): boolean => {
-    const neededBytes = floorOf(budget.diskBytes) * HEADROOM_PARTS[allowance]
+  const fits = (allowance: keyof typeof HEADROOM_FRACTIONS): boolean => {
+    const neededBytes = floorOf(budget.diskBytes) * HEADROOM_FRACTIONS[allowance]
     return headroomOf(budget) >= neededBytes * (permits(before, allowance) ? 1 : HYSTERESIS)
   }
   if (fits('all')) return 'all'
@@ -82,7 +86,7 @@ export function fitsCheckpoint(budget: DiskBudget): boolean {
 
 /** Whether the log may still grow at all. */
 export function fitsLog({ freeBytes, diskBytes }: DiskBudget): boolean {
-  return freeBytes >= floorOf(diskBytes) * LAST_PART
+  return freeBytes >= floorOf(diskBytes) * UNTOUCHED_FRACTION
 }
 
 export function permits(allowance: WriteAllowance, needed: WriteAllowance): boolean {
@@ -90,10 +94,10 @@ export function permits(allowance: WriteAllowance, needed: WriteAllowance): bool
 }
 
 /**
- * The least allowance under which a command is taken. Changes of users and members count as deletes, since an operator needs them in an
- * emergency.
+ * The most restrictive allowance that still permits a command. Changes of users and members count as deletes, since an operator needs them
+ * in an emergency.
  *
- * @param bytes Its encoded size.
+ * @param bytes The command's encoded size.
  */
 export function allowanceNeededBy(command: Command, bytes: number): WriteAllowance {
   if (command.kind === 'renew') return 'small'
@@ -108,7 +112,7 @@ export function isDeleteEntry(entry: Pick<Proposal, 'kind' | 'data'>): boolean {
   return command !== undefined && allowanceNeededBy(command, entry.data.length) === 'deletes'
 }
 
-/** Whether an entry may give room back. */
+/** Whether an entry may free space. */
 export function deletesKeys(entry: Pick<Proposal, 'kind' | 'data'>): boolean {
   const command = commandIn(entry)
   return command !== undefined && keyChangesOf(command).some(isDelete)
@@ -129,9 +133,9 @@ function commandIn({ kind, data }: Pick<Proposal, 'kind' | 'data'>): Command | u
 }
 
 /**
- * The best allowance that a majority of the voters has. If too few of them answer, it is the worst one among those that do.
+ * The best allowance that a majority of the voters has. If too few voters respond, it is the worst among those that do.
  *
- * @param allowances One for each voter. Undefined: it does not answer.
+ * @param allowances One for each voter, undefined if it does not respond.
  */
 export function clusterAllowanceOf(allowances: readonly (WriteAllowance | undefined)[]): WriteAllowance {
   const bestFirst = WRITE_ALLOWANCES.flatMap((allowance) => allowances.filter((one) => one === allowance))

@@ -1,4 +1,4 @@
-/** Metrics of certificates and tokens, by which alerts and the tool warn before one expires. */
+/** Metrics for certificates and tokens, which alerts and the CLI use to warn before one expires. */
 import type { AuthSource } from '../../auth/ports.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import { isTokenExpiring, type Lifetime } from '../../platform/expiry.ts'
@@ -7,7 +7,7 @@ import type { MemberTls } from '../tls/member-tls.ts'
 
 const SIDES = ['client', 'peer'] as const
 
-export function measureCertificates(metrics: Metrics, tls: MemberTls): void {
+export function registerCertificateMetrics(metrics: Metrics, tls: MemberTls): void {
   const bySide = (time: 'toMs' | 'warningMs') => () =>
     SIDES.flatMap((side) => {
       const expiry = tls[side]?.expiry
@@ -36,9 +36,9 @@ export function measureCertificates(metrics: Metrics, tls: MemberTls): void {
   )
 }
 
-export function measureTokens(metrics: Metrics, auth: AuthSource): void {
+export function registerTokenMetrics(metrics: Metrics, auth: AuthSource): void {
   let readAt = 0
-  // By id. A token never changes, and parsing tens of thousands after each rotation would stall the loop.
+  // Cached by token id. A token never changes, and parsing tens of thousands after each rotation would stall the event loop.
   let lifetimes = new Map<string, Lifetime>()
   metrics.gauge('muster_tokens_expiring', 'Tokens that are due for replacement, by their lifetime.', () => {
     if (readAt !== auth.index) {
@@ -51,6 +51,6 @@ export function measureTokens(metrics: Metrics, auth: AuthSource): void {
       lifetimes = new Map(auth.names('tokens').map((id) => [id, lifetimes.get(id) ?? read(id)]))
     }
     const nowMs = Date.now()
-    return [...lifetimes.values()].filter((life) => isTokenExpiring(life, nowMs)).length
+    return [...lifetimes.values()].filter((lifetime) => isTokenExpiring(lifetime, nowMs)).length
   })
 }

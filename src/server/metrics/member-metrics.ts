@@ -1,8 +1,8 @@
 /**
- * What a member tells of itself as metrics, beyond what its port knows.
+ * Registers a member's Prometheus metrics. Each value is read at scrape time.
  *
- * Owns: the names, and reading each value when somebody scrapes. Leaves to others: what etcd's rules and dashboards ask of the
- * port (`http/etcd/metrics.ts`), and damage on the disk (`health/scrub.ts`).
+ * The metrics that etcd's alert rules and dashboards need are in `http/etcd/metrics.ts`, and those for disk damage are in
+ * `health/scrub.ts`.
  */
 
 import { join } from 'node:path'
@@ -13,22 +13,22 @@ import { CAPACITY_STAGES } from '../../peer/vitals.ts'
 import { dnsCache } from '../../platform/dns-cache.ts'
 import type { Metrics } from '../../platform/metrics.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
-import type { MassExpiry } from '../catalog/mass-expiry.ts'
+import type { MassExpiryMonitor } from '../catalog/mass-expiry.ts'
 import type { MemberCatalog } from '../catalog/member-catalog.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
 import type { SpaceWatch } from '../health/disk-space.ts'
 import type { MemoryWatch } from '../health/memory.ts'
 import type { MemberTls } from '../tls/member-tls.ts'
-import { measureCertificates, measureTokens } from './credential-metrics.ts'
-import { type Census, ServiceCounts } from './service-counts.ts'
+import { registerCertificateMetrics, registerTokenMetrics } from './credential-metrics.ts'
+import { ServiceCounts, type ServiceSummary } from './service-counts.ts'
 
 export interface MetricSources {
-  /** muster's own. */
+  /** The version of muster. */
   readonly version: string
   readonly clusterId: string
   readonly store: StateMachine
   readonly catalog: MemberCatalog
-  /** Where the data are, and how much room they have. */
+  /** The data directory, and its disk usage. */
   readonly directory: string
   readonly data: DiskUsage
   readonly tls: MemberTls
@@ -36,22 +36,21 @@ export interface MetricSources {
   readonly memory: Pick<MemoryWatch, 'memoryBytes' | 'limitBytes' | 'stage'>
   readonly time: Pick<ClusterTime, 'aheadMs'>
   readonly freshness: FreshnessView
-  readonly massExpiry: Pick<MassExpiry, 'totals'>
+  readonly massExpiry: Pick<MassExpiryMonitor, 'totals'>
 }
 
-/** Registers these metrics. */
-export function registerMetrics(metrics: Metrics, measured: MetricSources): void {
-  const { version, clusterId, store, directory, data, tls, space, memory, time } = measured
+export function registerMetrics(metrics: Metrics, sources: MetricSources): void {
+  const { version, clusterId, store, directory, data, tls, space, memory, time } = sources
   metrics.labelledGauge('muster_build_info', 'The version of muster that runs.', ['version'], () => [[{ version }, 1]])
-  measureDisk(metrics, data, new DiskUsage(join(directory, 'db')), space)
-  measureMemory(metrics, store, memory)
+  registerDiskMetrics(metrics, data, new DiskUsage(join(directory, 'db')), space)
+  registerMemoryMetrics(metrics, store, memory)
   metrics.gauge(
     'muster_clock_difference_seconds',
     'How far the clock of this member is behind those of most members; negative where it is ahead. 0: less than a second.',
     () => time.aheadMs / 1000,
   )
-  measureCertificates(metrics, tls)
-  measureTokens(metrics, store.auth)
+  registerCertificateMetrics(metrics, tls)
+  registerTokenMetrics(metrics, store.auth)
   metrics.gauge(
     'muster_last_snapshot_timestamp_seconds',
     'When muster snapshot save last saved a snapshot of the cluster. 0: never.',
@@ -67,19 +66,19 @@ export function registerMetrics(metrics: Metrics, measured: MetricSources): void
   metrics.gauge(
     'muster_data_age_seconds',
     'How old the data of this member may be.',
-    () => measured.freshness.ageMs / 1000,
+    () => sources.freshness.ageMs / 1000,
   )
   metrics.gauge(
     'muster_slow_host_names',
     'Names whose look-up took a second or more in the last ten minutes.',
     () => dnsCache.slowCount,
   )
-  measureRenewals(metrics, measured.massExpiry)
-  const counts = new ServiceCounts(measured.catalog, store.auth)
-  metrics.registerPerScrape((own, mayRead) => measureServices(own, counts.take(mayRead)))
+  registerRenewalMetrics(metrics, sources.massExpiry)
+  const counts = new ServiceCounts(sources.catalog, store.auth)
+  metrics.registerPerScrape((own, mayRead) => registerServiceMetrics(own, counts.summarize(mayRead)))
 }
 
-function measureRenewals(metrics: Metrics, watch: MetricSources['massExpiry']): void {
+function registerRenewalMetrics(metrics: Metrics, watch: MetricSources['massExpiry']): void {
   metrics.gauge(
     'muster_instances_overdue',
     'Instances that have missed a renewal, and will expire.',
@@ -97,7 +96,7 @@ function measureRenewals(metrics: Metrics, watch: MetricSources['massExpiry']): 
   )
 }
 
-function measureDisk(
+function registerDiskMetrics(
   metrics: Metrics,
   data: DiskUsage,
   database: DiskUsage,
@@ -126,7 +125,7 @@ function measureDisk(
   metrics.gauge('muster_disk_size_bytes', 'Size of that disk.', () => data.space?.allBytes ?? Number.NaN)
 }
 
-function measureMemory(metrics: Metrics, store: StateMachine, memory: MetricSources['memory']): void {
+function registerMemoryMetrics(metrics: Metrics, store: StateMachine, memory: MetricSources['memory']): void {
   metrics.gauge('muster_memory_limit_bytes', 'The memory that this member may use.', () => memory.memoryBytes)
   metrics.gauge('muster_store_memory_bytes', 'The memory that keys and values take.', () => store.tree.bytes)
   metrics.gauge(
@@ -141,19 +140,19 @@ function measureMemory(metrics: Metrics, store: StateMachine, memory: MetricSour
   )
 }
 
-function measureServices(metrics: Metrics, census: Promise<Census>): void {
+function registerServiceMetrics(metrics: Metrics, summary: Promise<ServiceSummary>): void {
   metrics.gauge('muster_services_unlisted', 'Services that muster_service_instances leaves out.', async () => {
-    const { told, up, down } = await census
-    return up + down - told.size
+    const { listed, up, down } = await summary
+    return up + down - listed.size
   })
   metrics.labelledGauge(
     'muster_service_instances',
     'Registered instances below /services. At most 1000 services are listed, and only those that guests or the login of the scraper may read.',
     ['service', 'status'],
     async () => {
-      const { told } = await census
-      return [...told].flatMap(([service, instances]) => {
-        // The first is always there, so that a service without any is a line with 0 and not a missing one.
+      const { listed } = await summary
+      return [...listed].flatMap(([service, instances]) => {
+        // `passing` is always exported, so that a service without instances shows 0 instead of a missing series.
         const statuses = (['passing', 'warning', 'critical', 'draining'] as const).filter((status) => {
           return status === 'passing' || instances[status] > 0
         })
@@ -166,7 +165,7 @@ function measureServices(metrics: Metrics, census: Promise<Census>): void {
     'All registered services: up with an instance that takes connections, down without.',
     ['state'],
     async () => {
-      const { up, down } = await census
+      const { up, down } = await summary
       return [
         [{ state: 'up' }, up],
         [{ state: 'down' }, down],

@@ -1,26 +1,24 @@
 /**
- * The last hour of this member in metrics, kept in its memory: charts have a past without anybody who collects it.
- *
- * Owns: when samples are taken, their places in the ring, rates from counts. Leaves to others: counting (whoever fills `StatSources`).
+ * Keeps the last hour of this member's metrics in a ring buffer, so that the console's charts have a history without an external collector.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { cpuUsage, memoryUsage } from 'node:process'
 import { METRIC_NAMES, mapMetrics, type ReportMetricName, type ReportMetricSeries } from '../../peer/report.ts'
 import type { RequestCounts } from '../../platform/metrics.ts'
 
-/** Samples stand at whole multiples of it in wall time, so those of all members stand side by side. */
-const EVERY_MS = 5_000
-/** An hour of them: 720 samples of 12 metrics, 4 bytes each, are 35 KB. */
+/** Samples are taken at whole multiples of this interval in wall time, so the samples of all members line up. */
+const SAMPLE_INTERVAL_MS = 5_000
+/** One hour. 720 samples of 12 metrics, at 4 bytes each, take 35 KB. */
 const SAMPLES = 720
-/** The folder of the data is looked at once in so many samples: it has hundreds of files. */
-const DATA_EVERY = 12
+/** The data directory is measured only once in this many samples, since it has hundreds of files. */
+const DATA_SIZE_EVERY_SAMPLES = 12
 /**
- * Between two looks at the loop, which cost a resting member 0.1 ms of a core each second; every 20 ms it would be 2 ms. A delay that is
- * shorter may be missed.
+ * The sampling interval for event loop delay. It costs an idle member 0.1 ms of CPU per second, where 20 ms would cost 2 ms. A shorter
+ * delay may be missed.
  */
-const LOOP_LOOK_MS = 100
+const LOOP_RESOLUTION_MS = 100
 
-/** Where metrics come from; each is asked once a sample. */
+/** The sources of the metrics. Each is read once per sample. */
 export interface StatSources {
   requests(): RequestCounts
   dataBytes(): number | undefined
@@ -33,8 +31,8 @@ export class RecentStats {
   readonly #sources: StatSources
   readonly #wallMs: () => number
   readonly #ring = mapMetrics(() => new Float32Array(SAMPLES).fill(Number.NaN))
-  readonly #loop = monitorEventLoopDelay({ resolution: LOOP_LOOK_MS })
-  /** Numbers of the first and the latest sample, counted since 1970. */
+  readonly #loop = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS })
+  /** The numbers of the first and the latest sample, counted in intervals since 1970. */
   #first = 1
   #last = 0
   #beganMs = performance.now()
@@ -49,26 +47,28 @@ export class RecentStats {
     this.#wallMs = wallMs
   }
 
-  begin(stopping: AbortSignal): void {
+  start(stopping: AbortSignal): void {
     this.#loop.enable()
     stopping.addEventListener('abort', () => this.#loop.disable())
-    this.#wait(stopping)
+    this.#scheduleSample(stopping)
   }
 
-  /** A write was on the disk after so long. */
+  /** Records the duration of a disk sync. */
   synced(ms: number): void {
     this.#syncs += 1
     this.#syncMs += ms
   }
 
-  /** Takes a sample. A clock that was set back begins a new hour. */
+  /** Takes a sample. If the clock was set back, the history restarts. */
   sample(): void {
-    const number = Math.round(this.#wallMs() / EVERY_MS)
-    if (number === this.#last) return
-    if (this.#last === 0 || number < this.#last) this.#first = number
-    else for (let at = Math.max(this.#last + 1, number - SAMPLES); at < number; at += 1) this.#write(at, undefined)
-    this.#write(number, this.#measure(number))
-    this.#last = number
+    const sampleNumber = Math.round(this.#wallMs() / SAMPLE_INTERVAL_MS)
+    if (sampleNumber === this.#last) return
+    if (this.#last === 0 || sampleNumber < this.#last) this.#first = sampleNumber
+    else
+      for (let at = Math.max(this.#last + 1, sampleNumber - SAMPLES); at < sampleNumber; at += 1)
+        this.#write(at, undefined)
+    this.#write(sampleNumber, this.#measure(sampleNumber))
+    this.#last = sampleNumber
   }
 
   /** The latest sample. */
@@ -78,39 +78,39 @@ export class RecentStats {
 
   /** All samples after a time, the oldest first. */
   since(ms: number): ReportMetricSeries {
-    const wanted = Math.min(Math.floor(ms / EVERY_MS), this.#last) + 1
+    const wanted = Math.min(Math.floor(ms / SAMPLE_INTERVAL_MS), this.#last) + 1
     const first = Math.max(wanted, this.#first, this.#last - SAMPLES + 1)
     const count = this.#last - first + 1
     return {
-      fromMs: first * EVERY_MS,
-      everyMs: EVERY_MS,
+      fromMs: first * SAMPLE_INTERVAL_MS,
+      everyMs: SAMPLE_INTERVAL_MS,
       values: mapMetrics((name) => Array.from({ length: count }, (_, at) => this.#read(name, first + at))),
     }
   }
 
-  #wait(stopping: AbortSignal): void {
-    const restMs = EVERY_MS - (this.#wallMs() % EVERY_MS)
+  #scheduleSample(stopping: AbortSignal): void {
+    const delayMs = SAMPLE_INTERVAL_MS - (this.#wallMs() % SAMPLE_INTERVAL_MS)
     setTimeout(() => {
       if (stopping.aborted) return
       this.sample()
-      this.#wait(stopping)
-    }, restMs).unref()
+      this.#scheduleSample(stopping)
+    }, delayMs).unref()
   }
 
-  #measure(number: number): Record<ReportMetricName, number> {
+  #measure(sampleNumber: number): Record<ReportMetricName, number> {
     const nowMs = performance.now()
     const seconds = (nowMs - this.#beganMs) / 1000
     const requests = this.#sources.requests()
     const before = this.#requests
     const processor = cpuUsage(this.#cpu)
-    if (Number.isNaN(this.#dataBytes) || number % DATA_EVERY === 0) {
+    if (Number.isNaN(this.#dataBytes) || sampleNumber % DATA_SIZE_EVERY_SAMPLES === 0) {
       this.#dataBytes = this.#sources.dataBytes() ?? Number.NaN
     }
     const sample = {
       reads: (requests.reads - before.reads) / seconds,
       writes: (requests.writes - before.writes) / seconds,
       requestMs: (requests.ms - before.ms) / (requests.timed - before.timed),
-      loopMs: Math.max(0, this.#loop.max / 1e6 - LOOP_LOOK_MS),
+      loopMs: Math.max(0, this.#loop.max / 1e6 - LOOP_RESOLUTION_MS),
       processor: (processor.user + processor.system) / 1e6 / seconds,
       memoryBytes: memoryUsage.rss(),
       dataBytes: this.#dataBytes,
@@ -129,13 +129,13 @@ export class RecentStats {
     return sample
   }
 
-  #write(number: number, sample: Readonly<Record<ReportMetricName, number>> | undefined): void {
-    for (const name of METRIC_NAMES) this.#ring[name][number % SAMPLES] = sample?.[name] ?? Number.NaN
+  #write(sampleNumber: number, sample: Readonly<Record<ReportMetricName, number>> | undefined): void {
+    for (const name of METRIC_NAMES) this.#ring[name][sampleNumber % SAMPLES] = sample?.[name] ?? Number.NaN
   }
 
   /** Four digits are enough for a chart, and short on the wire. */
-  #read(name: ReportMetricName, number: number): number | null {
-    const value = this.#ring[name][number % SAMPLES] ?? Number.NaN
+  #read(name: ReportMetricName, sampleNumber: number): number | null {
+    const value = this.#ring[name][sampleNumber % SAMPLES] ?? Number.NaN
     return Number.isFinite(value) ? Number(value.toPrecision(4)) : null
   }
 }

@@ -1,7 +1,5 @@
 /**
- * How many instances of which service are registered, for metrics.
- *
- * Owns: how many services are told one by one, and whose names may be told at all. Leaves to others: the counts (`../catalog/`).
+ * Counts the registered instances of each service for the metrics, and limits which services are listed by name.
  */
 
 import { guestMayAccess } from '../../auth/access.ts'
@@ -12,18 +10,18 @@ import type { MayRead } from '../../platform/metrics.ts'
 import type { MemberCatalog } from '../catalog/member-catalog.ts'
 
 /**
- * Services that are told one by one. Each is a series of its own in every Prometheus, for each member; the others are in the totals.
- * They are those that came first, so that the choice does not change from one look to the next.
+ * The maximum number of services that are listed by name. Each is a separate Prometheus series for each member. The others appear only in
+ * the totals. The oldest services are listed, so that the choice is stable between scrapes.
  */
-export const SERVICES_TOLD_MAX = 1000
+export const LISTED_SERVICES_MAX = 1000
 
 /** Instances of one service, by status. */
-export type Instances = Readonly<Record<InstanceStatus, number>>
+export type InstanceCounts = Readonly<Record<InstanceStatus, number>>
 
-export interface Census {
-  /** By name; `SERVICES_TOLD_MAX` at most, and only those that the asker may read. */
-  readonly told: ReadonlyMap<string, Instances>
-  /** All services: with an instance that takes connections, and without. */
+export interface ServiceSummary {
+  /** Keyed by name. At most `LISTED_SERVICES_MAX`, and only services that the scraper may read. */
+  readonly listed: ReadonlyMap<string, InstanceCounts>
+  /** The number of all services with, and without, an instance that accepts connections. */
   readonly up: number
   readonly down: number
 }
@@ -32,8 +30,8 @@ export class ServiceCounts {
   readonly #catalog: MemberCatalog
   readonly #auth: AuthSource
   readonly #records: AuthRecords
-  /** For guests, who may be many. */
-  #last: { readonly version: number; readonly census: Census } | undefined
+  /** The cached result for scrapers without a login, of which there may be many. */
+  #guestCache: { readonly version: number; readonly summary: ServiceSummary } | undefined
 
   constructor(catalog: MemberCatalog, auth: AuthSource) {
     this.#catalog = catalog
@@ -41,26 +39,26 @@ export class ServiceCounts {
     this.#records = new AuthRecords(() => auth)
   }
 
-  async take(mayRead?: MayRead): Promise<Census> {
+  async summarize(mayRead?: MayRead): Promise<ServiceSummary> {
     await this.#catalog.sync()
     if (mayRead !== undefined) return this.#count(mayRead)
     const { version } = this.#catalog
-    if (this.#last?.version !== version) this.#last = { version, census: this.#count() }
-    return this.#last.census
+    if (this.#guestCache?.version !== version) this.#guestCache = { version, summary: this.#count() }
+    return this.#guestCache.summary
   }
 
-  #count(mayRead?: MayRead): Census {
-    const told = new Map<string, Instances>()
+  #count(mayRead?: MayRead): ServiceSummary {
+    const listed = new Map<string, InstanceCounts>()
     const totals = { up: 0, down: 0 }
     for (const { name, counts } of this.#catalog.services()) {
       totals[counts.passing + counts.warning > 0 ? 'up' : 'down'] += 1
-      if (told.size < SERVICES_TOLD_MAX && this.#mayTell(`${this.#catalog.directory}/${name}`, mayRead))
-        told.set(name, { ...counts })
+      if (listed.size < LISTED_SERVICES_MAX && this.#mayList(`${this.#catalog.directory}/${name}`, mayRead))
+        listed.set(name, { ...counts })
     }
-    return { told, ...totals }
+    return { listed, ...totals }
   }
 
-  #mayTell(key: string, mayRead: MayRead): boolean {
+  #mayList(key: string, mayRead: MayRead): boolean {
     if (!this.#auth.enabled || mayRead?.(key) === true) return true
     return guestMayAccess(this.#records, { key, write: false, recursive: true })
   }

@@ -1,12 +1,10 @@
 /**
- * A disk whose writes to the log are timed.
- *
- * Owns: asking the clock around a write that is waited for, once a turn. Changes nothing else.
+ * Wraps a `Disk` to measure the duration of synced log writes, of which there is one per replica iteration.
  */
 import type { Disk } from '../../replica/disk.ts'
 
-/** @param synced Told how long each synced write took, milliseconds; not when it failed. */
-export function timedDisk(disk: Disk, synced: (ms: number) => void): Disk {
+/** @param onSynced Receives the duration in milliseconds of each successful synced write. */
+export function timedDisk(disk: Disk, onSynced: (ms: number) => void): Disk {
   return {
     get metadata() {
       return disk.metadata
@@ -14,7 +12,7 @@ export function timedDisk(disk: Disk, synced: (ms: number) => void): Disk {
     write: (write, sync) => {
       if (!sync) return disk.write(write, sync)
       const startMs = performance.now()
-      return disk.write(write, sync).then(() => synced(performance.now() - startMs))
+      return disk.write(write, sync).then(() => onSynced(performance.now() - startMs))
     },
     checkpoint: (checkpoint) => disk.checkpoint(checkpoint),
     stage: (keepsHistory) => disk.stage(keepsHistory),

@@ -1,8 +1,7 @@
 /**
- * How much went between members in the last second or so, for `/v2/stats/self`.
+ * Computes the peer traffic rates of about the last second, for `/v2/stats/self`.
  *
- * Owns: the looks at counters that only grow. etcd takes the rate over its last 200 messages; between two looks of a second it
- * is as current, and costs nothing per message.
+ * etcd computes them over its last 200 messages. Polling counters once a second is just as current, and costs nothing per message.
  */
 import { every } from '../../platform/every.ts'
 
@@ -14,10 +13,9 @@ export interface TrafficCounts {
   readonly receivedBytes: number
 }
 
-/** Each per second; 0 while there was nothing. */
+/** Each value is per second, and 0 without traffic. */
 export type TrafficRates = TrafficCounts
 
-/** Between two polls. Milliseconds. */
 const POLL_INTERVAL_MS = 1000
 const NONE: TrafficCounts = { sentAppends: 0, sentBytes: 0, receivedAppends: 0, receivedBytes: 0 }
 
@@ -26,7 +24,7 @@ export class TrafficMeter {
   readonly #counts: TrafficCounts
   readonly #nowMs: () => number
   #before: TrafficCounts
-  #lookedMs: number
+  #polledMs: number
   #rates: TrafficRates = NONE
 
   /** @param counts Read at every poll. @param nowMs A monotonic clock. */
@@ -34,18 +32,18 @@ export class TrafficMeter {
     this.#counts = counts
     this.#nowMs = nowMs
     this.#before = copyOf(counts)
-    this.#lookedMs = nowMs()
+    this.#polledMs = nowMs()
     every(POLL_INTERVAL_MS, stopping, () => this.poll())
   }
 
-  /** What the last poll found. */
+  /** The rates at the last poll. */
   get rates(): TrafficRates {
     return this.#rates
   }
 
   poll(): void {
     const nowMs = this.#nowMs()
-    const elapsedMs = nowMs - this.#lookedMs
+    const elapsedMs = nowMs - this.#polledMs
     if (elapsedMs <= 0) return
     const counts = copyOf(this.#counts)
     const before = this.#before
@@ -57,7 +55,7 @@ export class TrafficMeter {
       receivedBytes: rate('receivedBytes'),
     }
     this.#before = counts
-    this.#lookedMs = nowMs
+    this.#polledMs = nowMs
   }
 }
 

@@ -1,27 +1,25 @@
 /**
- * Receives the body of a request before any member is asked, as etcd's proxy does: so that a member that is gone costs the
- * client nothing.
- *
- * Owns: the bounds, of one body and of all that are held.
+ * Buffers a request body before any member is contacted, as etcd's proxy does, so that the request can be retried if a member is down.
+ * Limits the size of one body and of all bodies together.
  */
 
 import type { IncomingMessage } from 'node:http'
 import type { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { hasBody } from '../../http/request/has-body.ts'
 
-/** `too large`: longer than one may be. `too many`: all together are as large as they may be. */
-export type BodyAnswer = { readonly body: Buffer | undefined } | { readonly fault: 'too large' | 'too many' }
+/** `too large`: this body exceeds its limit. `too many`: all buffered bodies together have reached their limit. */
+export type BodyResult = { readonly body: Buffer | undefined } | { readonly fault: 'too large' | 'too many' }
 
 /**
- * Collects a body. What it took of `held` is the caller's to give back: the length of the body.
+ * Buffers a body. On success the caller must release the body's length from `bodyBudget`.
  *
- * @param done called once; never when the client leaves before the end.
+ * @param done called once, or never if the client disconnects before the end.
  */
 export function collectBody(
   request: IncomingMessage,
   bytesMax: number,
-  held: SharedLimit,
-  done: (answer: BodyAnswer) => void,
+  bodyBudget: SharedLimit,
+  done: (result: BodyResult) => void,
 ): void {
   const { socket } = request
   const length = request.headers['content-length']
@@ -31,10 +29,10 @@ export function collectBody(
   }
   const chunks: Buffer[] = []
   let bytes = 0
-  let isOver = false
+  let isDone = false
   const refuse = (fault: 'too large' | 'too many'): void => {
-    isOver = true
-    held.release(socket, bytes)
+    isDone = true
+    bodyBudget.release(socket, bytes)
     chunks.length = 0
     request.resume()
     done({ fault })
@@ -44,22 +42,22 @@ export function collectBody(
     return
   }
   request.on('data', (chunk: Buffer) => {
-    if (isOver) return
+    if (isDone) return
     if (bytes + chunk.length > bytesMax) refuse('too large')
-    else if (!held.tryAcquire(socket, chunk.length)) refuse('too many')
+    else if (!bodyBudget.tryAcquire(socket, chunk.length)) refuse('too many')
     else {
       bytes += chunk.length
       chunks.push(chunk)
     }
   })
   request.on('end', () => {
-    if (isOver) return
-    isOver = true
+    if (isDone) return
+    isDone = true
     done({ body: chunks.length === 1 ? chunks[0] : Buffer.concat(chunks) })
   })
   request.on('close', () => {
-    if (isOver) return
-    isOver = true
-    held.release(socket, bytes)
+    if (isDone) return
+    isDone = true
+    bodyBudget.release(socket, bytes)
   })
 }

@@ -1,9 +1,8 @@
 /**
- * The file in which a proxy remembers where the members are: `proxy/cluster` in its data directory. It is etcd's, with the
- * identity of their cluster added.
+ * The file `proxy/cluster` in the data directory, in which a proxy saves the members' peer URLs. The format is etcd's, with the cluster's
+ * identity added.
  *
- * Owns: its form, and writing it so that a crash leaves the old one or the new one. Its folder says that the data directory is
- * a proxy's.
+ * The file is replaced atomically. Its directory marks the data directory as a proxy's.
  */
 
 import { existsSync } from 'node:fs'
@@ -13,26 +12,26 @@ import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import { replaceFile } from '../../platform/replace-file.ts'
 import { readBytesAsync } from '../../platform/text-file.ts'
 
-/** Longest file that is read. Bytes. */
+/** A larger file is not read. */
 const FILE_BYTES_MAX = 1024 * 1024
 
-/** Where the file is in a data directory. */
+/** The path of the file in a data directory. */
 export function clusterFile(dataDir: string): string {
   return join(dataDir, 'proxy', 'cluster')
 }
 
-/** Whether a proxy has kept its file, or the beginnings of it, in this data directory. */
+/** Whether a proxy has used this data directory, even if it did not finish writing its file. */
 export function isProxyDirectory(dataDir: string): boolean {
   return existsSync(join(dataDir, 'proxy'))
 }
 
 export interface SavedCluster {
   readonly peerUrls: readonly string[]
-  /** Missing until a member has answered, and in a file that etcd wrote. */
+  /** Missing until a member has responded, and in a file that etcd wrote. */
   readonly identity?: ClusterIdentity | undefined
 }
 
-/** What was known last; undefined when there is no file, or none that can be read. */
+/** Returns undefined if the file is missing or unreadable. */
 export async function readClusterFile(dataDir: string): Promise<SavedCluster | undefined> {
   try {
     const text = String(await readBytesAsync(clusterFile(dataDir), FILE_BYTES_MAX))
@@ -44,12 +43,12 @@ export async function readClusterFile(dataDir: string): Promise<SavedCluster | u
     const peerUrls = urls.map(String).filter((url) => URL.canParse(url))
     return { peerUrls, identity: typeof identity?.clusterId === 'string' ? identity : undefined }
   } catch {
-    // Missing, or cut short by a full disk: the options say where to begin, as on the first start.
+    // The file is missing, or was truncated by a full disk. The options then provide the URLs, as on the first start.
     return undefined
   }
 }
 
-/** Rejects when the disk refuses. */
+/** Rejects if the file cannot be written. */
 export async function writeClusterFile(dataDir: string, { peerUrls, identity }: SavedCluster): Promise<void> {
   const path = clusterFile(dataDir)
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })

@@ -1,24 +1,21 @@
 /**
- * Finding out that a member hangs, without the help of clients: they may give up before the proxy does, and a watch looks the same whether
- * nothing happens or its member is frozen.
+ * Detects that a member hangs, by probing it. Client requests cannot show this: clients may time out before the proxy does, and an idle
+ * watch is indistinguishable from one on a frozen member.
  *
- * Owns: when members are probed, and the decision to leave one. Leaves to others: the probe itself, and what leaving means
- * (`failover.ts`).
- *
- * A member is left only for one that is healthy, and only if it fails again after that one has answered. So an election, a lost majority or
- * a pause of the proxy itself moves nobody: there is no better member then.
+ * The proxy fails over only if another member is healthy, and the first fails a second probe after that. So an election, a lost quorum or a
+ * pause of the proxy itself causes no failover, since no member is better then.
  */
 
 export interface HangDetectorOptions {
-  /** Between the end of one round and the next. Milliseconds. */
-  readonly restMs: number
-  /** The members on which clients depend now. */
+  /** The delay between the end of one round and the next. */
+  readonly intervalMs: number
+  /** The members on which clients currently depend. */
   readonly inUse: () => ReadonlySet<string>
   /** Every member. */
   readonly all: () => readonly string[]
   /** Resolves within a bounded time, and never rejects. */
   readonly isHealthy: (url: string) => Promise<boolean>
-  readonly leave: (url: string, healthyUrl: string) => void
+  readonly failOver: (url: string, healthyUrl: string) => void
 }
 
 export class HangDetector {
@@ -30,10 +27,10 @@ export class HangDetector {
     this.#options = options
   }
 
-  /** Probes from now on, one round at a time. */
+  /** Starts probing, one round at a time. */
   start(): void {
     if (this.#isStopped) return
-    this.#timer = setTimeout(() => void this.round().then(() => this.start()), this.#options.restMs).unref()
+    this.#timer = setTimeout(() => void this.probeRound().then(() => this.start()), this.#options.intervalMs).unref()
   }
 
   stop(): void {
@@ -41,8 +38,8 @@ export class HangDetector {
     clearTimeout(this.#timer)
   }
 
-  /** Probes each member in use once, and leaves those that hang. */
-  async round(): Promise<void> {
+  /** Probes each member in use once, and fails over from those that hang. */
+  async probeRound(): Promise<void> {
     await Promise.all([...this.#options.inUse()].map((url) => this.#check(url)))
   }
 
@@ -51,10 +48,10 @@ export class HangDetector {
     if (others.length === 0 || (await this.#isHealthy(url))) return
     const healthyUrl = await this.#firstHealthy(others)
     if (healthyUrl === undefined || (await this.#isHealthy(url)) || this.#isStopped) return
-    this.#options.leave(url, healthyUrl)
+    this.#options.failOver(url, healthyUrl)
   }
 
-  /** All are asked at once, since more than one may hang. */
+  /** Probes all members concurrently, since more than one may hang. */
   #firstHealthy(urls: readonly string[]): Promise<string | undefined> {
     return new Promise((done) => {
       const probes = urls.map(async (url) => {

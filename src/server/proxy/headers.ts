@@ -1,11 +1,9 @@
 /**
- * Headers on their way through a proxy.
- *
- * Owns: which of them concern one connection only (RFC 9110, 7.6.1) and stay behind, `X-Forwarded-For`, and a browser's `Host`. All others go
- * through in their order and spelling.
+ * Rewrites headers for forwarding: drops hop-by-hop headers (RFC 9110, 7.6.1), extends `X-Forwarded-For`, and moves a browser's `Host`. All
+ * other headers keep their order and spelling.
  */
 
-const ONE_HOP = new Set([
+const HOP_BY_HOP = new Set([
   'connection',
   'keep-alive',
   'proxy-authenticate',
@@ -17,41 +15,44 @@ const ONE_HOP = new Set([
   'transfer-encoding',
   'upgrade',
 ])
-/** Of requests also: the length is that of what is sent, and no member need be asked whether it wants a body that is here. */
-const NOT_SENT = new Set([...ONE_HOP, 'content-length', 'expect'])
+/** `Content-Length` is recomputed, and `Expect` is pointless because the body is already buffered. */
+const DROPPED_REQUEST_HEADERS = new Set([...HOP_BY_HOP, 'content-length', 'expect'])
 
-/** Names the proxies that a request has passed, so that one knows it when it comes back. */
-export const PASSED_HEADER = 'muster-proxies'
+/** Lists the ids of the proxies that a request has passed, to detect loops. */
+export const PROXY_CHAIN_HEADER = 'muster-proxies'
 
-/** Flat pairs for the member. @param proxyId of the proxy that sends it on. @param raw flat pairs as received. @param from the client's address. */
+/**
+ * Returns the headers for the member, as a flat list of names and values. @param raw the headers as received, in the same form. @param
+ * proxyId the id of this proxy.
+ */
 export function requestHeaders(
   raw: readonly string[],
-  from: string | undefined,
+  clientAddress: string | undefined,
   bodyBytes: number,
   proxyId: string,
 ): string[] {
   const named = namedByConnection(raw)
   const pairs: string[] = []
   let forwarded = ''
-  let passed = ''
+  let proxyChain = ''
   for (let at = 0; at < raw.length; at += 2) {
     const name = raw[at] as string
     const value = raw[at + 1] as string
     const lower = name.toLowerCase()
     if (lower === 'x-forwarded-for') forwarded += forwarded === '' ? value : `, ${value}`
-    else if (lower === PASSED_HEADER) passed += `${value}, `
-    else if (!NOT_SENT.has(lower) && !named?.has(lower)) pairs.push(name, value)
+    else if (lower === PROXY_CHAIN_HEADER) proxyChain += `${value}, `
+    else if (!DROPPED_REQUEST_HEADERS.has(lower) && !named?.has(lower)) pairs.push(name, value)
   }
-  if (from !== undefined) forwarded += forwarded === '' ? from : `, ${from}`
+  if (clientAddress !== undefined) forwarded += forwarded === '' ? clientAddress : `, ${clientAddress}`
   if (forwarded !== '') pairs.push('X-Forwarded-For', forwarded)
-  pairs.push(PASSED_HEADER, passed + proxyId)
+  pairs.push(PROXY_CHAIN_HEADER, proxyChain + proxyId)
   if (bodyBytes > 0) pairs.push('Content-Length', `${bodyBytes}`)
   return pairs
 }
 
 /**
- * The proxy has checked the name that a browser used, and the member would refuse it as foreign. So the member is asked under its own
- * name, and gets the browser's in `X-Forwarded-Host` for its check against CSRF.
+ * Moves a browser's `Host` to `X-Forwarded-Host`. The proxy has already checked that name, and the member would reject it as foreign. The
+ * member still needs it for its CSRF check.
  */
 export function withHostForwarded(raw: readonly string[]): readonly string[] {
   const names = raw.map((text, at) => (at % 2 === 0 ? text.toLowerCase() : ''))
@@ -60,7 +61,7 @@ export function withHostForwarded(raw: readonly string[]): readonly string[] {
   return names.includes('x-forwarded-host') ? raw.toSpliced(at, 2) : raw.with(at, 'X-Forwarded-Host')
 }
 
-/** Flat pairs for the client. @param raw flat pairs as the member sent them. */
+/** Returns the headers for the client, as a flat list of names and values. @param raw the member's headers in the same form. */
 export function responseHeaders(raw: readonly (string | Buffer)[]): string[] {
   const texts = raw.map((text) => (typeof text === 'string' ? text : text.toString('latin1')))
   const named = namedByConnection(texts)
@@ -68,12 +69,12 @@ export function responseHeaders(raw: readonly (string | Buffer)[]): string[] {
   for (let at = 0; at < texts.length; at += 2) {
     const name = texts[at] as string
     const lower = name.toLowerCase()
-    if (!ONE_HOP.has(lower) && !named?.has(lower)) pairs.push(name, texts[at + 1] as string)
+    if (!HOP_BY_HOP.has(lower) && !named?.has(lower)) pairs.push(name, texts[at + 1] as string)
   }
   return pairs
 }
 
-/** The further headers that `Connection` says are for this connection only; undefined when there are none. */
+/** The additional hop-by-hop headers that `Connection` lists, or undefined if there are none. */
 function namedByConnection(raw: readonly string[]): ReadonlySet<string> | undefined {
   for (let at = 0; at < raw.length; at += 2) {
     if ((raw[at] as string).toLowerCase() !== 'connection') continue

@@ -1,28 +1,31 @@
 /**
- * A proxy's own questions to a member: does it serve, and whose is it?
- *
- * Owns: the request and its limit of time. Leaves to others: when to ask, and what follows (`failover.ts`).
+ * Sends a probe from the proxy to a member, to check that it serves and which cluster it belongs to. `failover.ts` acts on the result.
  */
 import type { Dispatcher } from 'undici'
 import { type ClusterIdentity, parseIdentityHeaders } from '../../platform/cluster-identity.ts'
-import { PASSED_HEADER } from './headers.ts'
+import { PROXY_CHAIN_HEADER } from './headers.ts'
 
-export interface Probed {
+export interface ProbeResult {
   readonly status: number
   readonly identity: ClusterIdentity
 }
 
 /**
- * Undefined: no answer came in time.
+ * Resolves to undefined if there is no response in time.
  *
- * @param proxyId so that a probe is not passed on by this proxy, if the URL leads back to it.
+ * @param proxyId keeps this proxy from forwarding the probe, if the URL leads back to it.
  */
-export function probe(member: Dispatcher, path: string, proxyId: string, msMax: number): Promise<Probed | undefined> {
+export function probe(
+  member: Dispatcher,
+  path: string,
+  proxyId: string,
+  timeoutMs: number,
+): Promise<ProbeResult | undefined> {
   return new Promise((done) => {
-    const signal = AbortSignal.timeout(msMax)
-    // undici heeds the signal only once it has a connection.
+    const signal = AbortSignal.timeout(timeoutMs)
+    // undici honours the signal only once it has a connection.
     signal.addEventListener('abort', () => done(undefined))
-    member.request({ method: 'GET', path, headers: [PASSED_HEADER, proxyId], signal }).then(
+    member.request({ method: 'GET', path, headers: [PROXY_CHAIN_HEADER, proxyId], signal }).then(
       ({ statusCode, headers, body }) => {
         body.dump().catch(() => {})
         done({ status: statusCode, identity: parseIdentityHeaders(headers) })

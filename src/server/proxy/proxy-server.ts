@@ -1,8 +1,8 @@
 /**
- * A process that keeps no data and passes requests on to the members of a cluster.
+ * A server that stores no data and forwards requests to the members of a cluster.
  *
- * Owns: what the proxy answers itself, its bounds, and putting its parts together. Leaves to others: one request
- * (`exchange.ts`), who the members are (`membership.ts`), leaving one that hangs (`failover.ts`), listening (`http/connections/listeners.ts`).
+ * It serves a few endpoints itself, enforces the limits, and wires together `proxied-request.ts`, `member-list-refresher.ts` and
+ * `failover.ts`.
  */
 
 import { randomUUID } from 'node:crypto'
@@ -19,77 +19,77 @@ import { type ClusterIdentity, identityHeaders } from '../../platform/cluster-id
 import type { Log } from '../../platform/logger.ts'
 import { Metrics } from '../../platform/metrics.ts'
 import { collectBody } from './body.ts'
-import { Exchange, type ExchangePort, isWatchRequest } from './exchange.ts'
 import { Failover } from './failover.ts'
-import { PASSED_HEADER } from './headers.ts'
-import { type MemberList, Membership } from './membership.ts'
+import { PROXY_CHAIN_HEADER } from './headers.ts'
+import { MemberListRefresher, type ProxyMemberList } from './member-list-refresher.ts'
+import { isWatchRequest, ProxiedRequest, type ProxyContext } from './proxied-request.ts'
 import { Upstreams, type UpstreamTls } from './upstreams.ts'
 
 export interface ProxyServerOptions {
-  /** Lets nothing but GET through. */
+  /** Forwards only GET requests. */
   readonly isReadonly: boolean
-  /** Where the members are asked who they are, to begin with. */
+  /** The initial URLs from which the member list is fetched. */
   readonly peerUrls: readonly string[]
-  /** See `MembershipOptions`. Missing: `peerUrls`. */
+  /** See `MemberListRefresherOptions`. Defaults to `peerUrls`. */
   readonly givenUrls?: readonly string[]
   readonly findPeers?: (() => Promise<readonly string[]>) | undefined
-  /** Of the cluster that an earlier run has served. */
+  /** The identity of the cluster that an earlier run served. */
   readonly identity?: ClusterIdentity | undefined
   readonly failureWaitMs: number
   readonly refreshMs: number
   readonly dialMsMax: number
   readonly writeMsMax: number
   readonly readMsMax: number
-  /** How long a member may take to begin its answer to anything but a watch. Milliseconds. */
-  readonly answerMsMax: number
+  /** The timeout for a member's response headers, except for watches. */
+  readonly responseMsMax: number
   /** See `FailoverOptions`. */
   readonly probeMs: number
-  /** Asks at one peer URL who is in the cluster. */
-  readonly list: (peerUrl: string) => Promise<MemberList>
-  /** Remembers where the members are, and whose. */
-  readonly remember: (peerUrls: readonly string[], identity: ClusterIdentity | undefined) => void
+  /** Fetches the member list from one peer URL. */
+  readonly list: (peerUrl: string) => Promise<ProxyMemberList>
+  /** Persists the members' peer URLs and their cluster's identity. */
+  readonly saveCluster: (peerUrls: readonly string[], identity: ClusterIdentity | undefined) => void
   readonly log: Log
   readonly limits?: Partial<HttpLimits>
   readonly cors?: CorsOption
-  /** Names under which clients may ask without TLS. Missing, empty or with `*`: any. */
+  /** The host names that clients may use without TLS. Any name is allowed if the list is missing, empty or contains `*`. */
   readonly hostWhitelist?: readonly string[]
-  /** Without such a list: names under which browsers may ask, beside the machine's. */
+  /** Without a whitelist: the host names that browsers may use, in addition to the machine's own. */
   readonly ownNames?: readonly string[]
   readonly hasCertificateFor?: (name: string) => boolean
   readonly makeSecureServer?: MakeSecureServer | undefined
-  /** TLS towards the members. */
+  /** TLS for connections to members. */
   readonly tls?: UpstreamTls | undefined
   /** `Authorization` for requests that have none. */
   readonly login?: () => string | undefined
-  /** Uniform in [0, 1), for the order in which members are asked. Missing: `Math.random`. */
+  /** Uniform in [0, 1), for shuffling the members. Defaults to `Math.random`. */
   readonly random?: () => number
 }
 
-type Fate = Parameters<ExchangePort['ended']>[1]
+type DropReason = Parameters<ProxyContext['onFinished']>[1]
 
-const SELF = '/v2/config/local/proxy'
+const PROXY_CONFIG_PATH = '/v2/config/local/proxy'
 
-/** One proxy, with any number of listeners. It looks for the members from the moment it is made. */
+/** One proxy, with any number of listeners. It starts fetching the member list as soon as it is constructed. */
 export class ProxyServer {
   readonly #options: ProxyServerOptions
   readonly #limits: HttpLimits
   readonly #endpoints: EndpointSelector
   readonly #upstreams: Upstreams
-  readonly #membership: Membership
+  readonly #memberList: MemberListRefresher
   readonly #failover: Failover
   readonly #listeners: Listeners
   readonly #cors: Cors
-  readonly #held: SharedLimit
+  readonly #bodyBudget: SharedLimit
   readonly #metrics = new Metrics()
   readonly #requests = new Map<string, number>()
   readonly #dropped = new Map<string, number>()
-  readonly #port: ExchangePort
-  /** Watches that wait or stream. */
+  readonly #context: ProxyContext
+  /** The open watch responses. */
   readonly #watches = new Set<ServerResponse>()
-  /** URLs that members publish and that lead here. */
-  readonly #ownUrls = new Set<string>()
-  /** Resolves when a member is known whom clients' requests can go to. */
-  readonly known: Promise<void>
+  /** Advertised member URLs that loop back to this proxy, and have been logged. */
+  readonly #loopingUrls = new Set<string>()
+  /** Resolves once a member's client URL is known. */
+  readonly hasMembers: Promise<void>
   #inFlight = 0
   #isClosing = false
 
@@ -98,78 +98,78 @@ export class ProxyServer {
     this.#options = options
     this.#limits = { ...HTTP_LIMITS, ...options.limits }
     this.#cors = new Cors(options.cors)
-    this.#held = new SharedLimit(this.#limits.bodiesBytesMax)
+    this.#bodyBudget = new SharedLimit(this.#limits.bodiesBytesMax)
     this.#endpoints = new EndpointSelector([], () => options.failureWaitMs)
     const { dialMsMax, writeMsMax, readMsMax, tls, probeMs, identity } = options
-    let isKnown = (): void => {}
-    this.known = new Promise((done) => {
-      isKnown = done
+    let resolveHasMembers = (): void => {}
+    this.hasMembers = new Promise((done) => {
+      resolveHasMembers = done
     })
-    this.#port = {
+    this.#context = {
       proxyId: randomUUID(),
       login: options.login,
-      answerMsMax: readMsMax > 0 ? Math.min(readMsMax, options.answerMsMax) : options.answerMsMax,
-      to: (url) => this.#upstreams.to(url),
-      worked: (url) => this.#endpoints.markHealthy(url),
-      failed: (url, error) => {
-        // It is we who break off then.
+      responseMsMax: readMsMax > 0 ? Math.min(readMsMax, options.responseMsMax) : options.responseMsMax,
+      dispatcherFor: (url) => this.#upstreams.dispatcherFor(url),
+      onMemberSuccess: (url) => this.#endpoints.markHealthy(url),
+      onMemberFailure: (url, error) => {
+        // While closing, the proxy itself aborts the requests.
         if (this.#isClosing || !this.#endpoints.markFailed(url)) return
         log.warn({ url, reason: error.message }, 'a member could not be reached, and is skipped for a while')
-        this.#membership.hurry()
+        this.#memberList.refreshSoon()
       },
       cors: (request) => this.#cors.pairs(request),
-      ended: (_method, fate) => this.#ended(fate),
+      onFinished: (_method, dropReason) => this.#onFinished(dropReason),
     }
     this.#failover = new Failover({
       endpoints: this.#endpoints,
-      port: this.#port,
-      isGiven: (url) => this.#membership.isGiven(url),
-      refresh: () => this.#membership.refresh(),
+      port: this.#context,
+      isGiven: (url) => this.#memberList.isGiven(url),
+      refresh: () => this.#memberList.refresh(),
       identity,
       probeMs,
       log,
     })
     this.#upstreams = new Upstreams({ dialMsMax, writeMsMax, readMsMax, tls, guard: this.#failover.cluster })
-    this.#membership = new Membership({
+    this.#memberList = new MemberListRefresher({
       peerUrls: options.peerUrls,
       givenUrls: options.givenUrls ?? options.peerUrls,
       refreshMs: options.refreshMs,
       findPeers: options.findPeers,
       list: options.list,
       cluster: this.#failover.cluster,
-      learned: (clientUrls, peerUrls) => {
+      onChange: (clientUrls, peerUrls) => {
         this.#endpoints.set(shuffled(clientUrls, options.random))
-        // They may have failed because they belonged to another cluster, which is now ours.
+        // These URLs may have been marked as failed because they belonged to another cluster, which the proxy has now adopted.
         for (const url of clientUrls) this.#endpoints.markHealthy(url)
-        this.#upstreams.keep(clientUrls)
-        if (clientUrls.length > 0) isKnown()
-        if (peerUrls.length > 0) options.remember(peerUrls, this.#failover.cluster.identity)
+        this.#upstreams.retainOnly(clientUrls)
+        if (clientUrls.length > 0) resolveHasMembers()
+        if (peerUrls.length > 0) options.saveCluster(peerUrls, this.#failover.cluster.identity)
       },
       log,
     })
     const forBrowsers = { ownNames: options.ownNames, hasCertificateFor: options.hasCertificateFor, cors: this.#cors }
     const listener = withHostCheck(options.hostWhitelist ?? [], this.#serve.bind(this), forBrowsers)
     this.#listeners = new Listeners({ listener, limits: this.#limits, log, makeSecureServer: options.makeSecureServer })
-    this.#register()
-    void this.#membership.refresh()
+    this.#registerMetrics()
+    void this.#memberList.refresh()
   }
 
-  /** Listens at every URL, or at none; may be called again for more. */
+  /** Listens on all the URLs, or on none if one fails. May be called again to add more. */
   listen(urls: readonly URL[]): Promise<void> {
     return this.#listeners.listen(urls)
   }
 
-  /** Where clients are served, with true ports. */
+  /** The client URLs, with the ports that were actually bound. */
   addresses(): readonly URL[] {
     return this.#listeners.addresses()
   }
 
-  /** Stops accepting, ends watches, lets what else is in flight end, and cuts the rest after `graceMs`. */
+  /** Stops accepting connections and closes watches. Other requests may finish, and are aborted after `graceMs`. */
   async close(graceMs: number): Promise<void> {
     this.#isClosing = true
-    // As a member does it: clients take that for "ask again".
+    // As on a member: clients reconnect when a watch is closed.
     for (const response of this.#watches) response.destroy()
-    this.#membership.stop()
+    this.#memberList.stop()
     this.#failover.stop()
     await this.#listeners.close(graceMs)
     this.#failover.cluster.close()
@@ -180,7 +180,7 @@ export class ProxyServer {
     if (this.#isClosing) response.shouldKeepAlive = false
     const method = request.method ?? 'GET'
     const [path] = (request.url ?? '').split('?', 1)
-    if (path === SELF) {
+    if (path === PROXY_CONFIG_PATH) {
       request.resume()
       const body = `${JSON.stringify({ endpoints: this.#failover.available() })}\n`
       if (method === 'GET') send(response, 200, ['Content-Type', TEXT_TYPE], body)
@@ -198,12 +198,12 @@ export class ProxyServer {
     } else if (this.#options.isReadonly && method !== 'GET') {
       request.resume()
       send(response, 501, [], '')
-    } else this.#pass(method, request, response)
+    } else this.#forward(method, request, response)
   }
 
-  #pass(method: string, request: IncomingMessage, response: ServerResponse): void {
-    if (String(request.headers[PASSED_HEADER]).includes(this.#port.proxyId)) {
-      this.#cameBack(request)
+  #forward(method: string, request: IncomingMessage, response: ServerResponse): void {
+    if (String(request.headers[PROXY_CHAIN_HEADER]).includes(this.#context.proxyId)) {
+      this.#logLoop(request)
       response.destroy()
       return
     }
@@ -221,46 +221,46 @@ export class ProxyServer {
     let bytes = 0
     response.once('close', () => {
       this.#inFlight -= 1
-      this.#held.release(request.socket, bytes)
+      this.#bodyBudget.release(request.socket, bytes)
     })
-    collectBody(request, this.#limits.bodyBytesMax, this.#held, (answer) => {
-      if ('fault' in answer) {
-        const [status, text] = answer.fault === 'too large' ? [413, 'body too large'] : [503, 'too many bodies']
+    collectBody(request, this.#limits.bodyBytesMax, this.#bodyBudget, (result) => {
+      if ('fault' in result) {
+        const [status, text] = result.fault === 'too large' ? [413, 'body too large'] : [503, 'too many bodies']
         const type = ['Content-Type', 'application/json']
         sendEarly(response, status as number, type, `{"message":"httpproxy: failed to read request body: ${text}"}`)
         return
       }
-      bytes = answer.body?.length ?? 0
+      bytes = result.body?.length ?? 0
       if (response.destroyed) {
-        this.#held.release(request.socket, bytes)
+        this.#bodyBudget.release(request.socket, bytes)
         bytes = 0
         return
       }
-      // The answer to a GET does not depend on its body, and not every member would read it.
-      const body = method === 'GET' || method === 'HEAD' ? undefined : answer.body
-      const exchange = new Exchange(this.#port, request, response, body, this.#failover.available(), isWatch)
-      this.#failover.run(exchange, response)
+      // The response to a GET does not depend on its body, and not every member would read it.
+      const body = method === 'GET' || method === 'HEAD' ? undefined : result.body
+      const proxied = new ProxiedRequest(this.#context, request, response, body, this.#failover.available(), isWatch)
+      this.#failover.run(proxied, response)
     })
   }
 
-  /** Whoever sent it hears that nobody answers, which is this proxy too. */
-  #cameBack({ headers }: IncomingMessage): void {
+  /** Logs a request that has looped back to this proxy, once for each URL. Its sender, which is also this proxy, sees a failed connection. */
+  #logLoop({ headers }: IncomingMessage): void {
     const url = headers.host ?? ''
-    if (this.#ownUrls.has(url)) return
-    this.#ownUrls.add(url)
+    if (this.#loopingUrls.has(url)) return
+    this.#loopingUrls.add(url)
     this.#options.log.error(
       { url },
       'a member publishes this URL as its own, and it leads to this proxy: set --advertise-client-urls of that member to where it can be reached from here',
     )
   }
 
-  #ended(fate: Fate): void {
-    if (fate === undefined) return
-    this.#dropped.set(fate, (this.#dropped.get(fate) ?? 0) + 1)
-    if (fate === 'no_endpoint') this.#membership.hurry()
+  #onFinished(dropReason: DropReason): void {
+    if (dropReason === undefined) return
+    this.#dropped.set(dropReason, (this.#dropped.get(dropReason) ?? 0) + 1)
+    if (dropReason === 'no_endpoint') this.#memberList.refreshSoon()
   }
 
-  #register(): void {
+  #registerMetrics(): void {
     const metrics = this.#metrics
     metrics.labelledCounter('etcd_proxy_requests_total', 'Requests that clients sent.', 'method', () => this.#requests)
     const dropped = 'Requests that got no complete answer from a member, by reason.'

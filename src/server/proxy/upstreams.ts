@@ -1,8 +1,5 @@
 /**
- * Connections of a proxy to the members: one undici pool for each client URL.
- *
- * Owns: making and retiring pools, what is told to sockets, and ending those that take no bytes. Leaves to others: which
- * member is asked (`failover.ts`), requests (`exchange.ts`).
+ * The proxy's connections to the members, with one undici pool for each client URL. It also closes sockets whose writes have stalled.
  */
 
 import type { Socket } from 'node:net'
@@ -14,32 +11,32 @@ import { withClusterCheck } from '../../client/transport/connector.ts'
 import { dnsCache } from '../../platform/dns-cache.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
 
-/** TLS towards the members: what is asked of `tls/`. Asked for each connection, since certificates change. */
+/** TLS options for connections to members. They are fetched for each connection, since certificates change. */
 export interface UpstreamTls {
   connectOptions(): Pick<ConnectionOptions, 'secureContext' | 'rejectUnauthorized' | 'checkServerIdentity'>
 }
 
 export interface UpstreamOptions {
-  /** Milliseconds for a connection to be accepted; 0: as long as the system lets it. */
+  /** The connect timeout. 0 leaves it to the system. */
   readonly dialMsMax: number
-  /** Milliseconds for which a member may take no bytes of a request; 0: for ever. */
+  /** How long a member may go without reading any bytes of a request. 0 means no limit. */
   readonly writeMsMax: number
-  /** Milliseconds for which a member may be silent while it owes an answer; 0: for ever. */
+  /** How long a member may go without sending any bytes of a response. 0 means no limit. */
   readonly readMsMax: number
   readonly tls?: UpstreamTls | undefined
-  /** Missing: all URLs were given by the user. */
+  /** Verifies the cluster behind each new connection. Omitted if the user gave all URLs. */
   readonly guard?: ConnectionGuard
 }
 
-/** Bytes of an answer's head. A redirect names the target that was asked for, which may be as long as a request's head. */
-const HEAD_BYTES_MAX = 256 * 1024
+/** The limit for response headers. A redirect repeats the request's URL, which may be as long as the request headers. */
+const HEADER_BYTES_MAX = 256 * 1024
 
-/** For a connection without a request. undici's 4 s would cost a handshake for each renewal of an agent. */
+/** The keep-alive timeout. With undici's default of 4 s, each renewal by an agent would cost a handshake. */
 const IDLE_MS_MAX = 30_000
 
 /**
- * undici takes the name for TLS from the `Host` header, which here is the client's name for the proxy, and connects anew whenever it changes.
- * So all requests get the same one. The connector drops it, and verifies the host of the member's URL.
+ * undici takes the TLS server name from the `Host` header, which here is the client's name for the proxy, and reconnects whenever it
+ * changes. So all requests get the same placeholder name. The connector drops it, and verifies the host of the member's URL.
  */
 class MemberPool extends Pool {
   override dispatch(options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
@@ -48,7 +45,7 @@ class MemberPool extends Pool {
   }
 }
 
-interface Progress {
+interface SocketProgress {
   readonly waiting: number
   readonly written: number
 }
@@ -56,19 +53,19 @@ interface Progress {
 export class Upstreams {
   readonly #options: UpstreamOptions
   readonly #pools = new Map<string, Pool>()
-  /** Pools of members that are gone, with what still runs on them. */
+  /** The pools of removed members that still have requests in flight. */
   readonly #retired = new Set<Pool>()
-  /** What each open socket had written at the last look. */
-  readonly #sockets = new Map<Socket, Progress>()
-  readonly #look: NodeJS.Timeout | undefined
+  /** The write progress of each open socket at the last check. */
+  readonly #sockets = new Map<Socket, SocketProgress>()
+  readonly #stallTimer: NodeJS.Timeout | undefined
 
   constructor(options: UpstreamOptions) {
     this.#options = options
-    if (options.writeMsMax > 0) this.#look = setInterval(() => this.#endStalled(), options.writeMsMax)
+    if (options.writeMsMax > 0) this.#stallTimer = setInterval(() => this.#destroyStalled(), options.writeMsMax)
   }
 
-  /** Where to send requests for one client URL. */
-  to(url: string): Dispatcher {
+  /** Returns the connection pool for one client URL. */
+  dispatcherFor(url: string): Dispatcher {
     let pool = this.#pools.get(url)
     if (pool === undefined) {
       const { readMsMax } = this.#options
@@ -78,7 +75,7 @@ export class Upstreams {
         keepAliveTimeout: IDLE_MS_MAX,
         headersTimeout: readMsMax,
         bodyTimeout: readMsMax,
-        maxHeaderSize: HEAD_BYTES_MAX,
+        maxHeaderSize: HEADER_BYTES_MAX,
         connect: this.#connect,
       })
       this.#pools.set(url, pool)
@@ -86,8 +83,8 @@ export class Upstreams {
     return pool
   }
 
-  /** Lets go of members that are not in the list. What runs goes on to its end. */
-  keep(urls: readonly string[]): void {
+  /** Closes the pools of members that are not in the list. Requests in flight may finish. */
+  retainOnly(urls: readonly string[]): void {
     for (const [url, pool] of this.#pools) {
       if (urls.includes(url)) continue
       this.#pools.delete(url)
@@ -96,9 +93,9 @@ export class Upstreams {
     }
   }
 
-  /** Ends everything at once. */
+  /** Aborts all requests and closes all connections. */
   async close(): Promise<void> {
-    clearInterval(this.#look)
+    clearInterval(this.#stallTimer)
     const pools = [...this.#pools.values(), ...this.#retired]
     this.#pools.clear()
     await Promise.all(pools.map((pool) => pool.destroy().catch(() => {})))
@@ -109,13 +106,13 @@ export class Upstreams {
     const origin = `${target.protocol}//${target.host}`
     const secure = target.protocol === 'https:' ? verifyingOptions(tls?.connectOptions()) : undefined
     const connect = buildConnector({ ...secure, lookup: dnsCache.lookup, timeout: dialMsMax, allowH2: false })
-    const connected: buildConnector.Callback = (...answer) => {
-      const [error, socket] = answer
+    const connected: buildConnector.Callback = (...result) => {
+      const [error, socket] = result
       if (error === null) {
         this.#sockets.set(socket, { waiting: 0, written: 0 })
         socket.once('close', () => this.#sockets.delete(socket))
       }
-      done(...answer)
+      done(...result)
     }
     dnsCache
       .prepare(origin, dialMsMax || undefined)
@@ -123,8 +120,8 @@ export class Upstreams {
       .catch((error: Error) => done(error, null))
   }
 
-  /** A socket with bytes to write that has written none since the last look. */
-  #endStalled(): void {
+  /** Destroys each socket that has bytes to write but has written none since the last check. */
+  #destroyStalled(): void {
     for (const [socket, before] of this.#sockets) {
       const now = { waiting: socket.writableLength, written: socket.bytesWritten }
       this.#sockets.set(socket, now)

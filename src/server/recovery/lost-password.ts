@@ -1,11 +1,8 @@
 /**
- * Takes on a new password for root that was asked for in the data directory.
+ * Polls the data directory for a request to reset root's password, and applies it. `auth/lost-password.ts` defines the request file.
  *
- * Owns: looking for the file while the member runs, having the cluster make the change, removing the file, what the log says. Leaves to
- * others: what the file says and what comes of it (`auth/lost-password.ts`).
- *
- * The change goes through the log like any other, so all members have it. The file is removed once that is done: where the member ends
- * in between it is made again, which changes nothing.
+ * The change goes through the Raft log like any other, so all members get it. The file is removed afterwards. If the member stops in
+ * between, the change is repeated, which is harmless.
  */
 
 import { readFile, rm } from 'node:fs/promises'
@@ -20,23 +17,23 @@ import type { Clock } from '../../replica/ports.ts'
 
 const POLL_INTERVAL_MS = 1000
 
-export interface LostPasswordParts {
+export interface RootPasswordResetParts {
   readonly directory: string
   readonly member: AuthWriter & { readonly store: { readonly auth: AuthSource } }
   readonly clock: Pick<Clock, 'wallMs'>
   readonly log: Log
-  /** What is under way then is done again at the next start. */
+  /** A reset that is in progress at shutdown is repeated at the next start. */
   readonly stopping: AbortSignal
 }
 
-export class LostPassword {
-  readonly #parts: LostPasswordParts
+export class RootPasswordReset {
+  readonly #parts: RootPasswordResetParts
   readonly #records: AuthRecords
   #isBusy = false
-  /** What keeps the present request waiting was said. */
-  #isSaid = false
+  /** The reason why the current request is still pending has been logged. */
+  #hasWarned = false
 
-  constructor(parts: LostPasswordParts) {
+  constructor(parts: RootPasswordResetParts) {
     this.#parts = parts
     this.#records = new AuthRecords(() => parts.member.store.auth)
     every(POLL_INTERVAL_MS, parts.stopping, () => this.#poll())
@@ -46,9 +43,9 @@ export class LostPassword {
   #poll(): void {
     if (this.#isBusy) return
     this.#isBusy = true
-    this.#takeOn()
+    this.#processRequest()
       .catch((error: unknown) => {
-        this.#sayOnce(
+        this.#warnOnce(
           `cannot take on ${REQUEST_FILE} in the data directory, which asks for a new password of root: ${error}`,
         )
       })
@@ -57,7 +54,7 @@ export class LostPassword {
       })
   }
 
-  async #takeOn(): Promise<void> {
+  async #processRequest(): Promise<void> {
     const { directory, clock, log } = this.#parts
     const file = join(directory, REQUEST_FILE)
     const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
@@ -65,19 +62,19 @@ export class LostPassword {
       throw error
     })
     if (text === undefined) {
-      this.#isSaid = false
+      this.#hasWarned = false
       return
     }
     const request = parseResetRequest(text, clock.wallMs())
     if (request === undefined)
       log.warn({}, `${REQUEST_FILE} is too old or damaged, and is removed: ask for a new password again`)
     else {
-      const end = await this.#change(request.hash)
-      if (end === 'failed' || end === 'busy') {
-        this.#sayOnce('a new password of root was asked for, and counts once a majority of the members can be reached')
+      const result = await this.#change(request.hash)
+      if (result === 'failed' || result === 'busy') {
+        this.#warnOnce('a new password of root was asked for, and counts once a majority of the members can be reached')
         return
       }
-      if (end.kind === 'change') {
+      if (result.kind === 'change') {
         log.warn(
           {},
           'root has a new password: somebody who may write to the data directory of this member asked for it',
@@ -92,8 +89,8 @@ export class LostPassword {
     return new Promise((done) => new Administration(this.#records, this.#parts.member).change({ decide }, done))
   }
 
-  #sayOnce(sentence: string): void {
-    if (!this.#isSaid && !this.#parts.stopping.aborted) this.#parts.log.warn({}, sentence)
-    this.#isSaid = true
+  #warnOnce(message: string): void {
+    if (!this.#hasWarned && !this.#parts.stopping.aborted) this.#parts.log.warn({}, message)
+    this.#hasWarned = true
   }
 }

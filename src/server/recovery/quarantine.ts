@@ -1,43 +1,41 @@
 /**
- * Damaged data are put aside in the data directory, never deleted at once.
+ * Moves damaged data to `damaged/` in the data directory instead of deleting them, with one subdirectory for each incident.
  *
- * Owns: the folder `damaged/`, with one folder for each time, and how many there may be: a disk that fails again and again must not fill
- * itself. What a member of a cluster puts aside the others have, so the oldest goes when there are too many. A member that was alone may hold
- * the only copy, so its owner has to say what may go.
+ * The number of subdirectories is limited, so that a disk that fails repeatedly does not fill up. In a cluster the other members have the
+ * data, so the oldest is deleted. A lone member may hold the only copy, so the operator must choose what to delete.
  */
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { MemberError } from '../errors.ts'
 
-/** Where the database is in a data directory. */
-const DATABASE = 'db'
-const ASIDE = 'damaged'
-/** Folders kept in `damaged/`. */
-const ASIDE_MAX = 3
+const DATABASE_DIR = 'db'
+const QUARANTINE_DIR = 'damaged'
+/** The maximum number of subdirectories in `damaged/`. */
+const QUARANTINED_MAX = 3
 
 /**
- * Moves the database of `directory` to `damaged/`, and leaves an empty folder in its place. Where there is none, nothing is moved.
+ * Moves the database of `directory` to `damaged/`, if there is one, and leaves an empty directory in its place.
  *
- * @param wallMs now; names the folder.
- * @param isOnlyCopy nobody else has what the files hold.
- * @returns where the files are now; undefined when there were none.
- * @throws MemberError MUSTER_DAMAGED_DATA_KEPT: there are too many, and none may be deleted.
+ * @param wallMs the current time, which names the subdirectory.
+ * @param isOnlyCopy no other member has these data.
+ * @returns the new path of the files, or undefined if there were none.
+ * @throws MemberError MUSTER_DAMAGED_DATA_KEPT if the quarantine is full and nothing may be deleted.
  */
 export async function quarantine(directory: string, wallMs: number, isOnlyCopy = false): Promise<string | undefined> {
-  const database = join(directory, DATABASE)
-  const aside = join(directory, ASIDE)
+  const database = join(directory, DATABASE_DIR)
+  const quarantineDir = join(directory, QUARANTINE_DIR)
   const names = await readdir(database).catch(ifMissing)
   let moved: string | undefined
   if (names.length > 0) {
-    await mkdir(aside, { recursive: true, mode: 0o700 })
-    const earlier = (await readdir(aside)).sort()
-    if (isOnlyCopy && earlier.length >= ASIDE_MAX) {
-      const sentence = `"${aside}" holds the damaged data of ${earlier.length} times already: delete what is not needed, and start again`
-      throw new MemberError('MUSTER_DAMAGED_DATA_KEPT', sentence)
+    await mkdir(quarantineDir, { recursive: true, mode: 0o700 })
+    const earlier = (await readdir(quarantineDir)).sort()
+    if (isOnlyCopy && earlier.length >= QUARANTINED_MAX) {
+      const message = `"${quarantineDir}" holds the damaged data of ${earlier.length} times already: delete what is not needed, and start again`
+      throw new MemberError('MUSTER_DAMAGED_DATA_KEPT', message)
     }
-    const surplus = earlier.slice(0, Math.max(0, earlier.length + 1 - ASIDE_MAX))
-    for (const name of surplus) await rm(join(aside, name), { recursive: true, force: true })
-    moved = join(aside, new Date(wallMs).toISOString().replaceAll(':', '-'))
+    const surplus = earlier.slice(0, Math.max(0, earlier.length + 1 - QUARANTINED_MAX))
+    for (const name of surplus) await rm(join(quarantineDir, name), { recursive: true, force: true })
+    moved = join(quarantineDir, new Date(wallMs).toISOString().replaceAll(':', '-'))
     await rename(database, moved)
   }
   await mkdir(database, { recursive: true, mode: 0o700 })

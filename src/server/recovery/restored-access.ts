@@ -1,4 +1,4 @@
-/** Who may log in after a restore: what a member's folder demands, and what the operator has to know. */
+/** Determines who may log in after a restore: the auth changes that the member's folder requires, and the notices for the operator. */
 import { decideSecuring, isOpenToGuests } from '../../auth/enable.ts'
 import { AuthRecords, GUEST } from '../../auth/records.ts'
 import { tokenIdOf } from '../../auth/token-text.ts'
@@ -9,13 +9,13 @@ import type { RootToken } from '../config/member-folder.ts'
 
 export interface RestoredAccess {
   readonly puts: readonly AuthPut[]
-  /** Those of the snapshot that still count. Some may have been revoked since. */
+  /** The unexpired tokens in the snapshot. Some may have been revoked since it was taken. */
   readonly tokens: readonly { readonly id: string; readonly user: string; readonly note: string | undefined }[]
   readonly notices: readonly string[]
 }
 
-/** @param admin Undefined: the member demands no logins. */
-export function restoredAccess({ store, head }: SnapshotContents, admin: RootToken | undefined): RestoredAccess {
+/** @param admin The administrator's token. Undefined if the member does not require logins. */
+export function planRestoredAccess({ store, head }: SnapshotContents, admin: RootToken | undefined): RestoredAccess {
   const records = new AuthRecords(() => store.auth)
   const tokens = records
     .tokens()

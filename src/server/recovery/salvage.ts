@@ -1,9 +1,8 @@
 /**
- * A member that is alone goes on with what can still be read of its damaged data, if its owner says so.
+ * Rebuilds a lone member's database from what can still be read of its damaged data, at the operator's request.
  *
- * Owns: who the member was, and exchanging the databases, so that a crash at any moment leaves one of the two. The
- * result is a cluster of its own, as with `--force-new-cluster`: changes may be gone, and whoever followed the old one has to notice.
- * Leaves to others: reading around the damage (`disk/salvage/`), the new cluster (`replica/start/force-new-cluster.ts`).
+ * The databases are swapped so that a crash at any moment leaves one of the two. The result is a new cluster, as with
+ * `--force-new-cluster`, because changes may be lost and clients of the old cluster must notice. `disk/salvage/` reads around the damage.
  */
 
 import { existsSync } from 'node:fs'
@@ -20,19 +19,19 @@ import { initialMemberId } from '../../replica/start/bootstrap.ts'
 import { forcedClusterMetadata, isForced, toSingleMemberCluster } from '../../replica/start/force-new-cluster.ts'
 import { systemClock } from '../clock.ts'
 import type { Config } from '../config/config.ts'
-import { randomId } from '../start/seat-search.ts'
+import { randomId } from '../start/admission-network.ts'
 import { quarantine } from './quarantine.ts'
 
-/** The new database is made in the one folder, which gets the other name when it is complete. */
-const UNFINISHED = 'salvaged.new'
-const WHOLE = 'salvaged'
-const DOUBTFUL = 'keys-in-doubt.json'
+/** The new database is written to the first directory, which is renamed to the second when it is complete. */
+const UNFINISHED_DIR = 'salvaged.new'
+const COMPLETE_DIR = 'salvaged'
+const DOUBTFUL_KEYS_FILE = 'keys-in-doubt.json'
 const LOGGED_KEYS_MAX = 20
 
 /**
- * Replaces the damaged database by one that holds what can be read of it. The damaged files are kept.
+ * Replaces the damaged database with one that holds its readable data. The damaged files are kept.
  *
- * @returns false, and nothing is changed, when this member is one of several and `--force-new-cluster` was not given.
+ * @returns false, without changing anything, if this member is one of several and `--force-new-cluster` was not given.
  */
 export async function salvage(
   directory: string,
@@ -51,23 +50,27 @@ export async function salvage(
   const isAlone = [...store.members.list(), ...(note?.members ?? [])].every(({ id }) => id === identity.memberId)
   const isForcing = isForced(config, identity.clusterId, remains.metadata)
   if (!isAlone && !isForcing) {
-    const way = `If the majority is lost, start with --force-new-cluster-from=${identity.clusterId}`
+    const advice = `If the majority is lost, start with --force-new-cluster-from=${identity.clusterId}`
     if (config.forceNewCluster)
-      log.warn({}, `--force-new-cluster was left on from an earlier start, and is ignored. ${way}`)
+      log.warn({}, `--force-new-cluster was left on from an earlier start, and is ignored. ${advice}`)
     return false
   }
   const advertised = config.initialAdvertisePeerUrls.map(({ href }) => href)
   const known = store.members.get(identity.memberId)?.peerURLs ?? []
   const peerUrls = isForcing || known.length === 0 ? advertised : known
-  const raft = stateOf(identity, Math.max(term, store.appliedTerm))
+  const raft = emptyRaftState(identity, Math.max(term, store.appliedTerm))
   store.tree.advanceTo(Math.max(store.storeIndex, note?.storeIndex ?? 0))
-  const alone = toSingleMemberCluster(raft, store, peerUrls, systemClock.wallMs())
+  const newRaftState = toSingleMemberCluster(raft, store, peerUrls, systemClock.wallMs())
   // Any change may be among the lost ones, so every watcher has to read again.
   store.history.clear(store.storeIndex)
-  await nameDoubtful(directory, doubtful, log)
-  await writeDatabase(directory, { raft: alone, store }, forcedClusterMetadata(config, identity.memberId, randomId))
+  await reportDoubtfulKeys(directory, doubtful, log)
+  await writeDatabase(
+    directory,
+    { raft: newRaftState, store },
+    forcedClusterMetadata(config, identity.memberId, randomId),
+  )
   const aside = await finishSalvage(directory)
-  const { clusterId } = alone.identity
+  const { clusterId } = newRaftState.identity
   log.warn(
     { clusterId, keys, writes, inDoubt: doubtful.length, unreadable: remains.lost, aside },
     'made a new cluster of what could be read: that many keys, and later writes from the log. Of what is unreadable nobody can tell how many ' +
@@ -76,18 +79,18 @@ export async function salvage(
   return true
 }
 
-/** Puts a database that was made of damaged data in its place, if there is one that is complete. @returns where the damaged files are. */
+/** Moves a completed salvaged database into place, if there is one. @returns the new path of the damaged files. */
 export async function finishSalvage(directory: string): Promise<string | undefined> {
-  const database = join(directory, WHOLE, 'db')
+  const database = join(directory, COMPLETE_DIR, 'db')
   if (!existsSync(database)) return undefined
   const aside = await quarantine(directory, systemClock.wallMs(), true)
   await rename(database, join(directory, 'db'))
-  await rm(join(directory, WHOLE), { recursive: true })
+  await rm(join(directory, COMPLETE_DIR), { recursive: true })
   return aside
 }
 
-async function nameDoubtful(directory: string, keys: readonly string[], log: Log): Promise<void> {
-  const file = join(directory, DOUBTFUL)
+async function reportDoubtfulKeys(directory: string, keys: readonly string[], log: Log): Promise<void> {
+  const file = join(directory, DOUBTFUL_KEYS_FILE)
   if (keys.length === 0) return rm(file, { force: true })
   await replaceFile(file, `${JSON.stringify(keys, undefined, 1)}\n`, { isInternal: true })
   log.warn(
@@ -97,7 +100,7 @@ async function nameDoubtful(directory: string, keys: readonly string[], log: Log
 }
 
 async function writeDatabase(directory: string, state: StoredMemberState, facts: LogMetadataChanges): Promise<void> {
-  const unfinished = join(directory, UNFINISHED)
+  const unfinished = join(directory, UNFINISHED_DIR)
   await rm(unfinished, { recursive: true, force: true })
   const disk = await Database.open(unfinished)
   try {
@@ -106,11 +109,11 @@ async function writeDatabase(directory: string, state: StoredMemberState, facts:
   } finally {
     await disk.close()
   }
-  await rm(join(directory, WHOLE), { recursive: true, force: true })
-  await rename(unfinished, join(directory, WHOLE))
+  await rm(join(directory, COMPLETE_DIR), { recursive: true, force: true })
+  await rename(unfinished, join(directory, COMPLETE_DIR))
 }
 
-/** Who this member was, where its log no longer says so. */
+/** Recovers this member's identity if its log no longer has it. */
 function identityOf(note: IdentityRecord | undefined, config: Config): MemberIdentity {
   if (note !== undefined) return { clusterId: note.clusterId, memberId: note.memberId }
   const urls = config.initialAdvertisePeerUrls.map(({ href }) => href)
@@ -118,7 +121,7 @@ function identityOf(note: IdentityRecord | undefined, config: Config): MemberIde
   return { clusterId: memberId, memberId }
 }
 
-function stateOf(identity: MemberIdentity, term: number): StoredRaftState {
+function emptyRaftState(identity: MemberIdentity, term: number): StoredRaftState {
   const membership = { voters: [identity.memberId], learners: [] }
   return {
     identity,

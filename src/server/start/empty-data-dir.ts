@@ -1,8 +1,8 @@
 /**
- * A data directory with nothing in it, where something else says that this member has run before.
+ * Explains an empty data directory when there are signs that this member has run before. The probable cause is a wrong path.
  *
- * Owns: noticing that, and the sentence with the folder and the probable cause: a wrong path. Files of variables with line ends of Windows
- * or with quotes made folders whose names end in what nobody sees, and releases that took those for a part of the name used them.
+ * Earlier releases took quotes and Windows line endings in env files as part of the path, and so created directories whose names end in
+ * invisible characters.
  */
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
@@ -10,36 +10,36 @@ import { basename, dirname, join } from 'node:path'
 import { StoreError } from '../../store/errors.ts'
 import { MemberError } from '../errors.ts'
 
-/** What ends up around a name by mistake. */
-const AROUND = /^[\s\p{Cc}"']+|[\s\p{Cc}"']+$/gu
+/** Whitespace, control characters and quotes that end up around a name by mistake. */
+const STRAY_CHARACTERS = /^[\s\p{Cc}"']+|[\s\p{Cc}"']+$/gu
 
 /**
- * Call before anything is written to a folder without data.
+ * Call before anything is written to a directory without data.
  *
- * @throws StoreError MUSTER_DATA_DIR_UNUSABLE: the data are next door, in a folder that looks as if it had the same name.
+ * @throws StoreError MUSTER_DATA_DIR_UNUSABLE if the data are in a sibling directory whose name differs only by stray characters.
  */
 export async function checkSimilarFolders(directory: string): Promise<void> {
   const folder = dirname(directory)
   const name = basename(directory)
-  const wanted = name.replace(AROUND, '')
-  // A parent that cannot be read is somebody else's trouble.
+  const wanted = name.replace(STRAY_CHARACTERS, '')
+  // An unreadable parent directory is not this check's concern.
   const names = await readdir(folder).catch(() => [])
-  const twin = names.find((other) => {
-    if (other === name || other.replace(AROUND, '') !== wanted) return false
+  const lookalike = names.find((other) => {
+    if (other === name || other.replace(STRAY_CHARACTERS, '') !== wanted) return false
     return existsSync(join(folder, other, 'db')) || existsSync(join(folder, other, 'member'))
   })
-  if (twin === undefined) return
+  if (lookalike === undefined) return
   throw new StoreError(
     'MUSTER_DATA_DIR_UNUSABLE',
-    `cannot use "${directory}" as data directory: it holds nothing, and "${twin}" beside it holds data. A quote or the line end of a ` +
+    `cannot use "${directory}" as data directory: it holds nothing, and "${lookalike}" beside it holds data. A quote or the line end of a ` +
       `file from Windows was taken for a part of the name. Rename that folder to "${name}", or remove it to start without data`,
   )
 }
 
-/** The same error, with the folder in which nothing was found, where it comes of that. */
-export function withFolder(error: unknown, directory: string, memberFolder?: string): unknown {
+/** Adds to a join failure the hint that the data directory was empty. Returns other errors unchanged. */
+export function withDataDirHint(error: unknown, directory: string, memberFolder?: string): unknown {
   if (!(error instanceof MemberError) || error.code !== 'MUSTER_JOIN_FAILED') return error
-  const sentence = `${error.message}. The cluster was asked because "${directory}" holds no data: if this member has run before, the path of its data directory is wrong`
-  const ways = `. If the members have changed, run muster init and copy ${memberFolder} again. If all have lost their data, use muster snapshot restore --config-file`
-  return new MemberError(error.code, memberFolder === undefined ? sentence : sentence + ways, error)
+  const message = `${error.message}. The cluster was asked because "${directory}" holds no data: if this member has run before, the path of its data directory is wrong`
+  const advice = `. If the members have changed, run muster init and copy ${memberFolder} again. If all have lost their data, use muster snapshot restore --config-file`
+  return new MemberError(error.code, memberFolder === undefined ? message : message + advice, error)
 }

@@ -1,7 +1,8 @@
 /**
- * Whether a member's data and its folder from `muster init` belong together.
+ * Checks that a member's data and its folder from `muster init` belong together.
  *
- * Data win over options. So without this check, a member on the wrong data would serve them under the name and certificates of the folder.
+ * Data take precedence over options. Without this check, a member with the wrong data would serve them under the folder's name and
+ * certificates.
  */
 import type { MemberJson } from '../../api.ts'
 import type { IdentityRecord } from '../../disk/identity-file.ts'
@@ -11,43 +12,46 @@ import type { LogMetadata, StoredMemberState } from '../../replica/disk.ts'
 import { clusterId } from '../../replica/start/bootstrap.ts'
 import { isForced } from '../../replica/start/force-new-cluster.ts'
 import type { Config } from '../config/config.ts'
-import { isFounded } from '../config/member-folder.ts'
+import { isBootstrapped } from '../config/member-folder.ts'
 import { MemberError } from '../errors.ts'
-import { startFlags } from './seat-search.ts'
+import { startFlags } from './admission-network.ts'
 
 /**
- * - `unused`: the data are of another cluster, and hold nothing.
- * - `split`: they are of another cluster, and an earlier release has served them from this folder. Clients depend on them by now.
+ * - `fits`: the data belong to the folder.
+ * - `unused`: the data belong to another cluster, but are empty.
+ * - `split`: the data belong to another cluster, and an earlier release has served them from this folder, so clients depend on them.
  */
-export type Fit = 'fits' | 'unused' | 'split'
+export type FolderMatch = 'fits' | 'unused' | 'split'
 
 /** @throws MemberError MUSTER_FOLDER_MISMATCH */
-export async function fitOf(
+export async function checkFolderMatch(
   config: Config,
   state: StoredMemberState,
-  facts: LogMetadata,
+  metadata: LogMetadata,
   note: IdentityRecord | undefined,
-): Promise<Fit> {
+): Promise<FolderMatch> {
   const { identity } = state.raft
-  if (config.folder === undefined || isForced(config, identity.clusterId, facts)) return 'fits'
-  const isFirstStart = config.initialClusterState === 'new' && !(await isFounded(config))
+  if (config.folder === undefined || isForced(config, identity.clusterId, metadata)) return 'fits'
+  const isFirstStart = config.initialClusterState === 'new' && !(await isBootstrapped(config))
   const saved = state.store.members.list()
-  // Either list may lack the last change: the saved state lags behind the log, and the note is written once a second.
+  // Either list may lack the last change: the saved state lags behind the log, and the identity file is written only once a second.
   const lists = note?.memberId === identity.memberId ? [saved, note.members] : [saved]
   const selfIn = (members: readonly MemberJson[]) => members.find(({ id }) => id === identity.memberId)
-  const fits = (members: readonly MemberJson[]): boolean => {
+  const matchesFolder = (members: readonly MemberJson[]): boolean => {
     const self = selfIn(members)
-    // It was removed, and is told so later.
+    // The member was removed. That is reported later.
     if (self === undefined) return true
     const isAtAddress = sameUrls(self.peerURLs, startFlags(config).peerUrls)
     const isKnown = isAtAddress || self.name === config.name
-    if (members.length > 1 || facts.roster?.isForced === true) return isKnown
-    // The only member of a new cluster may bring its keys along.
+    if (members.length > 1 || metadata.roster?.isForced === true) return isKnown
+    // The only member of a new cluster may keep its existing keys.
     if (config.initialCluster.length === 1) return isKnown || (isFirstStart && !isUnused(state))
     const hasShrunk = identity.clusterId !== clusterId([identity.memberId])
-    return hasShrunk ? isKnown : isAtAddress && config.initialClusterState === 'existing' && facts.isRestored !== true
+    return hasShrunk
+      ? isKnown
+      : isAtAddress && config.initialClusterState === 'existing' && metadata.isRestored !== true
   }
-  if (lists.some(fits)) return 'fits'
+  if (lists.some(matchesFolder)) return 'fits'
   if (isUnused(state)) return 'unused'
   const clientUrls = config.advertiseClientUrls.map(({ href }) => href)
   if (lists.some((members) => sameUrls(selfIn(members)?.clientURLs ?? [], clientUrls))) return 'split'
@@ -62,9 +66,13 @@ export async function fitOf(
   )
 }
 
-/** The options for a start without data. A folder that has had data joins its cluster, and founds no second one. @throws MemberError */
-export async function foundingOnce(config: Config): Promise<Config> {
-  if (config.folder === undefined || (config.initialClusterState === 'new' && !(await isFounded(config)))) return config
+/**
+ * Adjusts the options for a start without data. If the folder's cluster was bootstrapped before, the member joins it and does not bootstrap
+ * a second one. @throws MemberError
+ */
+export async function preventSecondBootstrap(config: Config): Promise<Config> {
+  if (config.folder === undefined || (config.initialClusterState === 'new' && !(await isBootstrapped(config))))
+    return config
   if (config.initialCluster.length > 1) return { ...config, initialClusterState: 'existing' }
   throw new MemberError(
     'MUSTER_FOLDER_MISMATCH',

@@ -1,7 +1,5 @@
 /**
- * Taking the addresses that a member listens at.
- *
- * Owns: which may fail, and the sentence for one that may not. Leaves to others: the listeners themselves.
+ * Binds a member's listen addresses. It skips optional addresses that are unavailable, and explains the failure of required ones.
  */
 
 import type { HttpServer } from '../../http/server.ts'
@@ -10,7 +8,7 @@ import type { Config, ListenEndpoint } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 
 /**
- * Listens at each URL in turn; one that nobody asked for by name may fail. An http and an https URL of one address come together.
+ * Listens on each URL in turn. An optional URL may fail. An http and an https URL with the same address are opened together.
  *
  * @throws MemberError MUSTER_LISTEN_FAILED, naming the URL and the reason.
  */
@@ -24,7 +22,7 @@ export async function listenAll(
     const [url] = group as [ListenEndpoint]
     try {
       await listen(group.map(({ href }) => new URL(href))).catch((error: NodeJS.ErrnoException) => {
-        // [::] means all addresses, also on a kernel without IPv6.
+        // [::] means all addresses, even on a kernel without IPv6.
         if (url.host !== '::' || error.code !== 'EAFNOSUPPORT') throw error
         return listen(group.map(({ href }) => new URL(href.replace('[::]', '0.0.0.0'))))
       })
@@ -35,19 +33,19 @@ export async function listenAll(
   }
 }
 
-/** Opens clients' ports. @param listensEarly those that were asked for by name are open already. @throws as `listenAll`. */
+/** Opens the client and metrics ports. @param listensEarly the required ports are already open. @throws as `listenAll`. */
 export async function listenForClients(
   { listenMetricsUrls, listenClientUrls }: Pick<Config, 'listenMetricsUrls' | 'listenClientUrls'>,
   http: Pick<HttpServer, 'listen' | 'listenForMetrics'>,
   listensEarly: boolean,
   log: Log,
 ): Promise<void> {
-  const isLeft = ({ optional }: ListenEndpoint): boolean => optional || !listensEarly
-  await listenAll(listenMetricsUrls.filter(isLeft), (urls) => http.listenForMetrics(urls), log)
-  await listenAll(listenClientUrls.filter(isLeft), (urls) => http.listen(urls), log)
+  const isStillClosed = ({ optional }: ListenEndpoint): boolean => optional || !listensEarly
+  await listenAll(listenMetricsUrls.filter(isStillClosed), (urls) => http.listenForMetrics(urls), log)
+  await listenAll(listenClientUrls.filter(isStillClosed), (urls) => http.listen(urls), log)
 }
 
-/** The hosts in the URLs that a member or a proxy tells others. */
+/** The hosts in the URLs that a member or a proxy advertises. */
 export function advertisedHosts({ advertiseClientUrls, initialAdvertisePeerUrls }: Config): readonly string[] {
   return [...advertiseClientUrls, ...initialAdvertisePeerUrls].map(({ host }) => host)
 }

@@ -1,11 +1,8 @@
 /**
- * A member's data as it starts: the open disk, and what it says; or, where the data are damaged or lost, what `--damaged-data` says.
+ * Opens and loads a member's data at startup. If the data are damaged or lost, it acts on `--damaged-data`: stop, rejoin or salvage.
  *
- * Owns: telling damage from other troubles, the choice, and the sentence of a member that stops for it. Leaves to others: finding
- * damage (`disk/`), sound data (`start-state.ts`), the new place in the cluster (`replica/admission/`),
- * what is left of a lone member's data (`recovery/salvage.ts`), the old files (`recovery/quarantine.ts`).
- *
- * A member that stops for damage has listened nowhere and dialled nobody: a supervisor may start it again and again at no cost to the others.
+ * A member that stops because of damage has not opened any port or connection, so a supervisor may restart it repeatedly at no cost to the
+ * other members.
  */
 
 import { randomInt } from 'node:crypto'
@@ -30,54 +27,55 @@ import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 import { quarantine } from '../recovery/quarantine.ts'
 import { finishSalvage, salvage } from '../recovery/salvage.ts'
-import { checkSimilarFolders, withFolder } from './empty-data-dir.ts'
-import { type Fit, fitOf } from './folder-check.ts'
-import type { Loading } from './loading.ts'
-import { type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
+import { AdmissionNetwork, type AdmissionParts, startFlags } from './admission-network.ts'
+import { checkSimilarFolders, withDataDirHint } from './empty-data-dir.ts'
+import { checkFolderMatch, type FolderMatch } from './folder-check.ts'
 import { fileSizesOf, storeSettings } from './settings.ts'
-import { type StartState, startState } from './start-state.ts'
+import { resolveStartState, type StartState } from './start-state.ts'
+import type { StartupProgress } from './startup-progress.ts'
 
 export interface MemberData {
   /** The caller closes it. */
   readonly disk: Database
-  /** Of the file system that they are on. Infinity: not known. */
+  /** The size of the file system that holds the data. Infinity if unknown. */
   readonly diskBytes: number
   readonly storeOptions: StoreOptions
   readonly state: StartState
-  readonly fit: Fit
+  readonly folderMatch: FolderMatch
 }
 
-interface Onlooker extends Pick<Loading, 'read' | 'waitForAdmission'> {
-  /** Ends a wait for the other members. */
+interface StartupObserver extends Pick<StartupProgress, 'onRowsRead' | 'waitForAdmission'> {
+  /** Aborts a wait for the other members. */
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * Opens the data directory of `config`, which is made when it does not exist.
+ * Opens the data directory of `config`, and creates it if necessary.
  *
- * @param loading hears how far reading is.
- * @param openTls gives TLS between members. The data directory has to be there before it is called.
+ * @param openTls returns the peer TLS. The data directory must exist before it is called.
+ * @param loading receives the progress.
  * @throws StoreError, MemberError, BootstrapError or DiscoveryError, each with one sentence for the user.
  */
 export async function openData(
   config: Config,
   log: Log,
   openTls: () => Promise<PeerTls | undefined>,
-  loading?: Onlooker,
+  loading?: StartupObserver,
 ): Promise<MemberData> {
   const directory = resolve(config.dataDir)
   seedNameHashes(randomInt(2 ** 30))
   await finishSalvage(directory)
-  const noted = await readIdentityFile(directory)
-  const isOfEtcd = hasEtcdData(directory)
-  if (isOfEtcd) await (await import('../../disk/etcd/takeover-file.ts')).checkNotResumed(directory)
-  const isNew = noted === undefined && !isOfEtcd && !existsSync(join(directory, 'db'))
+  const identityFile = await readIdentityFile(directory)
+  const isEtcdDirectory = hasEtcdData(directory)
+  if (isEtcdDirectory) await (await import('../../disk/etcd/takeover-file.ts')).checkNotResumed(directory)
+  const isNew = identityFile === undefined && !isEtcdDirectory && !existsSync(join(directory, 'db'))
   if (isNew) await checkSimilarFolders(directory)
-  // Without this folder the directory would look like somebody else's.
-  if (noted !== undefined || isOfEtcd) await mkdir(join(directory, 'db'), { recursive: true, mode: 0o700 })
-  const past = noted === 'unreadable' ? undefined : noted
-  const lost: UnboundDirectory = { holds: 'lost', past }
-  const parts = async (): Promise<SearchParts> => ({
+  // Without `db/` the data directory would be rejected as foreign.
+  if (identityFile !== undefined || isEtcdDirectory)
+    await mkdir(join(directory, 'db'), { recursive: true, mode: 0o700 })
+  const pastIdentity = identityFile === 'unreadable' ? undefined : identityFile
+  const lost: UnboundDirectory = { holds: 'lost', past: pastIdentity }
+  const parts = async (): Promise<AdmissionParts> => ({
     config,
     log,
     tls: await openTls(),
@@ -85,60 +83,61 @@ export async function openData(
     onWait: loading?.waitForAdmission,
   })
   const open = (ifEmpty?: UnboundDirectory): Promise<MemberData> =>
-    openWith(config, directory, log, { past, ifEmpty, parts }, loading)
+    openAndLoad(config, directory, log, { past: pastIdentity, ifEmpty, parts }, loading)
   try {
-    return await open(noted === undefined ? undefined : lost)
+    return await open(identityFile === undefined ? undefined : lost)
   } catch (error) {
-    const loss = lossOf(error)
-    if (loss === undefined) throw withFolder(error, directory, config.folder)
-    const isOfSeveral = joiningMemberOf(startFlags(config), lost).otherUrls.length > 0
-    const reason = whatIsWrong(loss, directory)
-    if (config.damagedData === 'use' && (!isOfSeveral || isForced(config, past?.clusterId, {}))) {
+    const loss = asDataLoss(error)
+    if (loss === undefined) throw withDataDirHint(error, directory, config.folder)
+    const hasOtherMembers = joiningMemberOf(startFlags(config), lost).otherUrls.length > 0
+    const reason = describeDataLoss(loss, directory)
+    if (config.damagedData === 'use' && (!hasOtherMembers || isForced(config, pastIdentity?.clusterId, {}))) {
       log.warn({ reason }, 'the data are damaged or lost: continuing with what can be read')
-      if (!(await salvage(directory, past, config, log))) throw stopped(loss, directory, true)
+      if (!(await salvage(directory, pastIdentity, config, log))) throw dataLossError(loss, directory, true)
       return open()
     }
-    if (config.damagedData !== 'rejoin' || !isOfSeveral) throw stopped(loss, directory, isOfSeveral)
+    if (config.damagedData !== 'rejoin' || !hasOtherMembers) throw dataLossError(loss, directory, hasOtherMembers)
     log.warn({ reason }, 'the data are damaged: this member asks to rejoin the cluster')
-    await untilReplaceable(past, await parts())
+    await waitUntilReplaceable(pastIdentity, await parts())
     const aside = await quarantine(directory, systemClock.wallMs())
     log.warn({ aside }, 'the damaged files were set aside. They may be deleted once this member serves again')
     return open(lost)
   }
 }
 
-/** Damaged data stay where they are until a majority of their own cluster has answered: they may be the best copy that is left. */
-async function untilReplaceable(past: IdentityRecord | undefined, parts: SearchParts): Promise<void> {
-  const damaged: UnboundDirectory = { holds: 'damaged', past }
-  const search = new SeatSearch(parts)
+/** Damaged data stay in place until a majority of their own cluster has responded, since they may be the best remaining copy. */
+async function waitUntilReplaceable(pastIdentity: IdentityRecord | undefined, parts: AdmissionParts): Promise<void> {
+  const damaged: UnboundDirectory = { holds: 'damaged', past: pastIdentity }
+  const search = new AdmissionNetwork(parts)
   const seeker = joiningMemberOf(startFlags(parts.config), damaged)
   const found = await runJoinLoop(seeker, { disk: search.randomId() }, async () => {}, search)
   if (found.kind === 'refuse') throw new MemberError(found.code, found.sentence)
 }
 
-interface Opening {
+interface OpenAttempt {
   readonly past?: IdentityRecord | undefined
   readonly ifEmpty?: UnboundDirectory | undefined
-  parts(): Promise<SearchParts>
+  parts(): Promise<AdmissionParts>
 }
 
-async function openWith(
+async function openAndLoad(
   config: Config,
   directory: string,
   log: Log,
-  { past, ifEmpty, parts }: Opening,
-  loading: Onlooker | undefined,
+  { past: pastIdentity, ifEmpty, parts }: OpenAttempt,
+  loading: StartupObserver | undefined,
 ): Promise<MemberData> {
-  const progress = (rows: number, share: number): void => loading?.read(rows, share)
+  const progress = (rows: number, fraction: number): void => loading?.onRowsRead(rows, fraction)
   const diskBytes = (await readDiskSpace(nearestExistingPath(directory)))?.allBytes ?? Number.POSITIVE_INFINITY
   const disk = await Database.open(directory, { log, progress, ...fileSizesOf(config, diskBytes) })
   try {
     const storeOptions = storeSettings(config, disk, diskBytes)
     const saved = await disk.load(storeOptions, progress)
-    const fit = saved === undefined ? 'fits' : await fitOf(config, saved, disk.metadata, past)
-    if (fit !== 'unused') {
-      const state = await startState(disk, saved, storeOptions, await parts(), ifEmpty)
-      return { disk, diskBytes, storeOptions, state, fit }
+    const folderMatch =
+      saved === undefined ? 'fits' : await checkFolderMatch(config, saved, disk.metadata, pastIdentity)
+    if (folderMatch !== 'unused') {
+      const state = await resolveStartState(disk, saved, storeOptions, await parts(), ifEmpty)
+      return { disk, diskBytes, storeOptions, state, folderMatch }
     }
   } catch (error) {
     await disk.close()
@@ -150,28 +149,28 @@ async function openWith(
     'the data directory held a lone member without keys, which gives way',
   )
   await mkdir(join(directory, 'db'), { mode: 0o700 })
-  return openWith(config, directory, log, { parts }, loading)
+  return openAndLoad(config, directory, log, { parts }, loading)
 }
 
-/** The error, if it says that data are damaged or gone. */
-function lossOf(error: unknown): StoreError | MemberError | undefined {
+/** Returns the error if it means that data are damaged or lost. */
+function asDataLoss(error: unknown): StoreError | MemberError | undefined {
   if (error instanceof StoreError && error.code === 'MUSTER_DATA_DAMAGED') return error
   return error instanceof MemberError && error.code === 'MUSTER_ALREADY_BOOTSTRAPPED' ? error : undefined
 }
 
-/** What a member that stops for its data says: what is wrong, what may be missing, how to go on. One sentence after the other, in one line. */
-function stopped(loss: StoreError | MemberError, directory: string, isOfSeveral: boolean): Error {
-  const way = isOfSeveral
+/** Builds the one-line error of a member that stops because of its data: what is wrong, what may be missing, and how to recover. */
+function dataLossError(loss: StoreError | MemberError, directory: string, hasOtherMembers: boolean): Error {
+  const advice = hasOtherMembers
     ? 'If most of the other members have their data, start it with --damaged-data=rejoin, and they send it everything again'
     : 'Restore a backup into an empty directory with muster snapshot restore (a copy of the directory of a running member is not a backup), ' +
       'or start it with --damaged-data=use to continue with what can be read'
-  const sentence = `${whatIsWrong(loss, directory)}. Nothing was changed. ${way}`
+  const message = `${describeDataLoss(loss, directory)}. Nothing was changed. ${advice}`
   return loss instanceof StoreError
-    ? new StoreError(loss.code, sentence, { cause: loss, damage: loss.damage })
-    : new MemberError(loss.code, sentence, loss)
+    ? new StoreError(loss.code, message, { cause: loss, damage: loss.damage })
+    : new MemberError(loss.code, message, loss)
 }
 
-function whatIsWrong(loss: StoreError | MemberError, directory: string): string {
+function describeDataLoss(loss: StoreError | MemberError, directory: string): string {
   if (loss instanceof MemberError) return `${loss.message}: "${directory}" holds none, and may be the wrong path`
   if (loss.damage === undefined) return loss.message
   const { file, what, missing } = loss.damage

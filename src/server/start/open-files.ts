@@ -1,8 +1,8 @@
 /**
- * How the files that this process may have open are shared out, so that clients cannot take those that the store needs: LevelDB
- * ends for good when it cannot open its next log.
+ * Divides the process's open-file limit between the store and the listeners, so that clients cannot use up the descriptors that the store
+ * needs. LevelDB fails permanently if it cannot open its next log.
  *
- * Owns: reading the limit, the reserve, what is left for connections, and saying so. Leaves to others: holding to it (http, peer).
+ * The HTTP and peer servers enforce the resulting limits.
  */
 
 import { readFileSync } from 'node:fs'
@@ -15,47 +15,47 @@ import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 
 /**
- * What a member needs besides connections that others open to it. Measured: Node.js has 23, each of two or three LevelDBs 4 while it
- * rests and 6 at work (it maps its tables and closes them), each listener one. The rest is for the files of log and history, streams and
- * snapshots to other members, names that are looked up, and certificates that are read again.
+ * The descriptors that a member needs besides incoming connections. As measured, Node.js uses 23, each listener one, and each of two or
+ * three LevelDBs 4 when idle and 6 when busy (it maps its tables and closes them). The rest is for log and history files, streams and
+ * snapshots to other members, DNS lookups, and certificate reloads.
  */
-export const OWN_FILES = 128
-/** Of a limit that is not ample, connections at the peer ports may have this part. */
-const PEER_PART = 1 / 4
-/** Connections at one peer port, at least: others dial in for a stream and for a snapshot. */
+export const RESERVED_FILES = 128
+/** The fraction that peer connections may use if the limit is tight. */
+const PEER_FRACTION = 1 / 4
+/** The minimum for each peer port. Another member connects once for its stream and once for a snapshot. */
 const PEER_CONNECTIONS_MIN = 16
-/** With fewer than this part of what was asked for, somebody should know. What is nearly all is news to nobody. */
-const FEW_CONNECTIONS_PART = 1 / 2
-/** With fewer for clients a member is of no use. */
+/** A warning is logged if clients get less than this fraction of the configured connections. A small shortfall is not worth reporting. */
+const WARNING_FRACTION = 1 / 2
+/** A member with fewer client connections is useless. */
 const CLIENT_CONNECTIONS_MIN = 16
 
-/** What is asked for, and the limit of all. */
-export interface Wanted {
-  /** Infinity: not limited. */
+/** The configured numbers of connections, and the process's open-file limit. */
+export interface FileDemand {
+  /** Infinity if unlimited. */
   readonly filesMax: number
   readonly clientConnections: number
-  /** At listeners that serve metrics only. */
+  /** For the listeners that serve only metrics. */
   readonly metricsConnections: number
-  /** At one peer URL. */
+  /** For each peer URL. */
   readonly peerConnections: number
   readonly peerUrls: number
-  /** For answering DNS. */
+  /** For the DNS server. */
   readonly dnsFiles: number
 }
 
-/** What is granted. */
-export interface Share {
-  /** As it was given. */
+/** The numbers of connections that fit within the limit. */
+export interface FileBudget {
+  /** The process's open-file limit. */
   readonly filesMax: number
   readonly clientConnections: number
   readonly metricsConnections: number
   readonly peerConnections: number
 }
 
-/** For a member with these settings. @throws as `shareOpenFiles`; DnsError on settings for DNS that make no sense. */
-export function shareOf(config: Config): Share {
+/** Computes the budget for a member with this configuration. @throws as `allocateOpenFiles`; DnsError on invalid DNS settings. */
+export function fileBudgetOf(config: Config): FileBudget {
   const dns = dnsSettings(config)
-  return shareOpenFiles({
+  return allocateOpenFiles({
     filesMax: openFilesMax(),
     clientConnections: config.maxConnections,
     metricsConnections: config.listenMetricsUrls.length > 0 ? HTTP_LIMITS.metricsConnectionsMax : 0,
@@ -65,10 +65,14 @@ export function shareOf(config: Config): Share {
   })
 }
 
-/** Warns when clients got much less than was asked for. */
-export function tellShare(share: Share, { maxConnections }: Pick<Config, 'maxConnections'>, log: Log): void {
-  const { filesMax: openFilesMax, clientConnections: connectionsMax } = share
-  if (connectionsMax >= maxConnections * FEW_CONNECTIONS_PART) return
+/** Warns if clients get far fewer connections than configured. */
+export function warnIfFewConnections(
+  budget: FileBudget,
+  { maxConnections }: Pick<Config, 'maxConnections'>,
+  log: Log,
+): void {
+  const { filesMax: openFilesMax, clientConnections: connectionsMax } = budget
+  if (connectionsMax >= maxConnections * WARNING_FRACTION) return
   log.warn(
     { openFilesMax, maxConnections, connectionsMax },
     'fewer connections of clients are accepted than --max-connections says, because the limit of open files is too low: raise "ulimit -n" (LimitNOFILE), or lower --max-connections',
@@ -76,22 +80,22 @@ export function tellShare(share: Share, { maxConnections }: Pick<Config, 'maxCon
 }
 
 /**
- * Leaves everything as it is wanted where that fits. Else peers and metrics get a part, and clients what is left.
+ * Grants the whole demand if it fits. Otherwise peers and metrics get a fixed part, and clients get the rest.
  *
- * @throws MemberError MUSTER_FEW_OPEN_FILES when that is next to nothing.
+ * @throws MemberError MUSTER_FEW_OPEN_FILES if too few remain for clients.
  */
-export function shareOpenFiles(wanted: Wanted): Share {
-  const { filesMax, clientConnections, metricsConnections, peerConnections, peerUrls } = wanted
-  const ownFiles = OWN_FILES + wanted.dnsFiles
-  if (ownFiles + clientConnections + metricsConnections + peerConnections * peerUrls <= filesMax) return wanted
-  const left = filesMax - ownFiles
-  const peerPart = Math.floor((left * PEER_PART) / Math.max(peerUrls, 1))
+export function allocateOpenFiles(demand: FileDemand): FileBudget {
+  const { filesMax, clientConnections, metricsConnections, peerConnections, peerUrls } = demand
+  const reservedFiles = RESERVED_FILES + demand.dnsFiles
+  if (reservedFiles + clientConnections + metricsConnections + peerConnections * peerUrls <= filesMax) return demand
+  const left = filesMax - reservedFiles
+  const peerPart = Math.floor((left * PEER_FRACTION) / Math.max(peerUrls, 1))
   const peers = Math.min(peerConnections, Math.max(peerPart, PEER_CONNECTIONS_MIN))
   const metrics = Math.min(metricsConnections, CLIENT_CONNECTIONS_MIN)
   const clients = Math.min(clientConnections, left - peers * peerUrls - metrics)
   const clientsMin = Math.min(clientConnections, CLIENT_CONNECTIONS_MIN)
   if (clients < clientsMin) {
-    const needed = ownFiles + PEER_CONNECTIONS_MIN * peerUrls + metrics + clientsMin
+    const needed = reservedFiles + PEER_CONNECTIONS_MIN * peerUrls + metrics + clientsMin
     throw new MemberError(
       'MUSTER_FEW_OPEN_FILES',
       `cannot start: this process may have ${filesMax} files open, and a member needs ${needed} at the least; raise "ulimit -n" (LimitNOFILE)`,
@@ -101,25 +105,25 @@ export function shareOpenFiles(wanted: Wanted): Share {
 }
 
 /**
- * How many files this process may have open; Infinity where that is not limited or cannot be known.
+ * Returns the process's open-file limit, or Infinity if it is unlimited or unknown.
  *
- * Linux has it in a file, which costs 0.1 ms; a report costs 2 ms at best and 80 ms with 5,000 connections, which a program around
- * us may have.
+ * On Linux, reading `/proc` costs 0.1 ms. The fallback, `process.report`, costs at least 2 ms, and 80 ms with 5,000 connections, which an
+ * embedding program may have.
  */
 export function openFilesMax(): number {
   let soft: number
   try {
     soft = Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1])
   } catch {
-    soft = reportedMax()
+    soft = limitFromProcessReport()
   }
   return Number.isNaN(soft) ? Number.POSITIVE_INFINITY : soft
 }
 
-function reportedMax(): number {
+function limitFromProcessReport(): number {
   const processReport: typeof process.report & { excludeNetwork?: boolean } = process.report
   const { excludeNetwork = false } = processReport
-  // Otherwise it looks up the names of all who are connected, and waits for them.
+  // Otherwise the report blocks on a reverse DNS lookup for every connection.
   processReport.excludeNetwork = true
   try {
     const report = processReport.getReport() as { userLimits?: { open_files?: { soft?: number | 'unlimited' } } }

@@ -1,8 +1,9 @@
 /**
- * What a cluster needs before a member serves its first request. Every member tries, and all but the first find it done.
+ * Sets up what a cluster needs before a member serves its first request. Every member tries, and all but the first find it done.
  *
- * - The base level (`store/commands/feature-level.ts`), so that no route has to check whether its command is enabled.
- * - With `--initial-root-token-hash`, authentication in a new cluster. With `--enforce-login` too, in any cluster that is open to guests.
+ * - Raises the cluster to the base feature level (`store/commands/feature-level.ts`), so that no route has to check whether its command is enabled.
+ * - With `--initial-root-token-hash`, enables authentication in a new cluster. With `--enforce-login` too, it does so in any cluster that
+ * is open to guests.
  */
 
 import { decideSecuring, isOpenToGuests } from '../../auth/enable.ts'
@@ -12,7 +13,7 @@ import type { Replica } from '../../replica/replica.ts'
 import { LEVEL_BASE } from '../../store/commands/feature-level.ts'
 import type { Config } from '../config/config.ts'
 
-/** One attempt, for a member that is caught up. @param done Gets whether clients may be served. */
+/** Makes one attempt, on a member that has caught up. @param done Receives whether clients may be served. */
 export function prepareCluster(
   replica: Pick<Replica, 'store' | 'write'>,
   config: Config,

@@ -1,22 +1,21 @@
 /**
- * Tells the cluster this member's name and client URLs, as `/v2/members` shows them.
- *
- * Owns: trying until the member list says so. A restart with the same attributes writes nothing.
+ * Publishes this member's name and client URLs to the member list (`/v2/members`), and retries until the list has them. A restart with the
+ * same attributes writes nothing.
  */
 import type { Replica } from '../../replica/replica.ts'
 
-export interface Attributes {
+export interface PublishedAttributes {
   readonly name: string
   readonly clientUrls: readonly string[]
 }
 
-/** Wait between tries, milliseconds. A try itself waits for a leader as long as any request. */
+/** The delay between attempts. An attempt itself waits for a leader as long as any request does. */
 const RETRY_MS = 200
 
-/** Starts publishing in the background. `cancel` ends it at the next step. `done` is called once the list has them. */
+/** Starts publishing in the background. `cancel` stops further attempts. `done` is called once the member list has the attributes. */
 export function publishUntilKnown(
   replica: Replica,
-  attributes: Attributes,
+  attributes: PublishedAttributes,
   done: () => void = () => {},
 ): { cancel(): void } {
   let timer: NodeJS.Timeout | undefined
@@ -30,8 +29,8 @@ export function publishUntilKnown(
       done()
       return
     }
-    replica.write({ kind: 'putMember', id: replica.id, peerUrls: undefined, name, clientUrls }, (answer) => {
-      if (answer.ok) done()
+    replica.write({ kind: 'putMember', id: replica.id, peerUrls: undefined, name, clientUrls }, (result) => {
+      if (result.ok) done()
       else if (!cancelled) timer = setTimeout(attempt, RETRY_MS)
     })
   }

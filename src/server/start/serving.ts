@@ -1,7 +1,6 @@
 /**
- * The last steps of a start: catch up with the cluster, open the client ports, publish this member, wait for its vote.
- *
- * Owns: their order, and cancelling them. Leaves to others: each step (`catch-up.ts`, `listen.ts`, `publish.ts`).
+ * Runs the last steps of a startup in order: catch up with the cluster, open the client ports, publish this member, and wait until it is a
+ * voter. The steps can be cancelled.
  */
 
 import type { MemberPort } from '../../http/ports.ts'
@@ -9,47 +8,47 @@ import type { HttpServer } from '../../http/server.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { MemberDns } from '../clients/dns.ts'
+import type { OptionReconciler } from '../cluster/option-reconciler.ts'
 import type { Removal } from '../cluster/removal.ts'
-import type { Upkeep } from '../cluster/upkeep.ts'
 import type { MemberContext } from '../context.ts'
-import { onceCaughtUp, onceVoting, votes } from './catch-up.ts'
+import { isVoter, onceCaughtUp, onceVoting } from './catch-up.ts'
 import { listenForClients } from './listen.ts'
-import type { Loading } from './loading.ts'
-import { tellShare } from './open-files.ts'
+import { warnIfFewConnections } from './open-files.ts'
 import { prepareCluster } from './prepare-cluster.ts'
 import { publishUntilKnown } from './publish.ts'
+import type { StartupProgress } from './startup-progress.ts'
 import { unpackInSlices } from './unpacking.ts'
 
-interface ServingParts {
+interface ClientStartupParts {
   readonly replica: Replica
   readonly transport: PeerTransport
   readonly port: MemberPort
   readonly http: HttpServer
   readonly dns: MemberDns
-  readonly loading: Loading
-  readonly upkeep: Upkeep
+  readonly loading: StartupProgress
+  readonly reconciler: OptionReconciler
 }
 
-export class Serving {
+export class ClientStartup {
   readonly #context: MemberContext
-  readonly #parts: ServingParts
+  readonly #parts: ClientStartupParts
   readonly #published = Promise.withResolvers<void>()
   #catchingUp: { cancel(): Promise<void> } | undefined
   #publishing: { cancel(): void } | undefined
 
-  constructor(context: MemberContext, parts: ServingParts) {
+  constructor(context: MemberContext, parts: ClientStartupParts) {
     this.#context = context
     this.#parts = parts
   }
 
-  /** @returns `Member.ready`. */
-  async begin(removal: Pick<Removal, 'removed'>): Promise<void> {
+  /** @returns the promise for `RunningMember.ready`. */
+  async start(removal: Pick<Removal, 'onRemoved'>): Promise<void> {
     const { id, log, config } = this.#context
     const { replica, transport, port, http, loading } = this.#parts
     await new Promise<void>((done) => {
       if (replica.store.members.isRemoved(id)) {
         void loading.close()
-        removal.removed()
+        removal.onRemoved()
         return
       }
       const caughtUp = (): Promise<void> => {
@@ -58,7 +57,7 @@ export class Serving {
         return serving
       }
       const prepare = (prepared: (isPrepared: boolean) => void): void => prepareCluster(replica, config, log, prepared)
-      this.#catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.strand(port, http, transport), prepare)
+      this.#catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.onNoQuorum(port, http, transport), prepare)
     })
     await this.#published.promise
     await new Promise<void>((voting) => onceVoting(replica, voting))
@@ -69,22 +68,22 @@ export class Serving {
     await this.#catchingUp?.cancel()
   }
 
-  async end(): Promise<void> {
+  async stop(): Promise<void> {
     await this.cancelCatchUp()
     this.#publishing?.cancel()
     await this.#parts.loading.close()
   }
 
   async #serve(): Promise<void> {
-    const { config, log, share } = this.#context
-    const { replica, http, dns, loading, upkeep } = this.#parts
-    // Not before: a proof of leadership came and went, so the stream to the leader stands and the write cannot be lost on it.
-    // A voter is known by its client URLs as early as can be; one that joins gets its vote by them, so its ports come first.
-    if (votes(replica)) this.#publish()
-    await upkeep.begin()
-    await listenForClients(config, http, await loading.handOver(http), log)
+    const { config, log, fileBudget } = this.#context
+    const { replica, http, dns, loading, reconciler } = this.#parts
+    // Publish only now: the linearizable read has shown that the stream to the leader is open, so the write cannot be lost on it. A voter
+    // publishes as early as possible. A joining member opens its ports first, because publishing leads to its promotion.
+    if (isVoter(replica)) this.#publish()
+    await reconciler.start()
+    await listenForClients(config, http, await loading.handOverListeners(http), log)
     await dns.open()
-    tellShare(share, config, log)
+    warnIfFewConnections(fileBudget, config, log)
     unpackInSlices(replica.store)
     this.#publish()
   }

@@ -1,9 +1,9 @@
 /**
- * A member with the data of an etcd cluster of several goes on with the others.
+ * Coordinates the takeover of an etcd cluster with several members.
  *
- * Owns: waiting for them at the peer port, until they have agreed whose data go on (`takeover-paxos.ts`). That member founds the cluster of
- * muster's, with all ids, names and indexes, and the others take their places in it and are sent everything. What is promised is on the
- * disk before anybody hears of it, and this may be cut short anywhere: the next start goes on.
+ * Each member waits on its peer port until the members have agreed whose data to continue from (`takeover-paxos.ts`). That member
+ * bootstraps the muster cluster with the same ids, names and indexes. The others join it under their old ids and receive all data. A Paxos
+ * promise is written to disk before it is sent, so the takeover may be interrupted anywhere and resumes at the next start.
  */
 
 import { setTimeout as wait } from 'node:timers/promises'
@@ -28,123 +28,127 @@ import { alreadyBootstrappedRejection, memberRemovedRejection } from '../../repl
 import type { ClusterListing } from '../../replica/admission/types.ts'
 import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
+import type { AdmissionParts } from './admission-network.ts'
 import { listenAll } from './listen.ts'
-import type { SearchParts } from './seat-search.ts'
-import { agree, farthest, isLike } from './takeover-paxos.ts'
+import { hasSameVoters, mostUpToDate, runPaxosRound } from './takeover-paxos.ts'
 import { WAITS_FOR_TAKEOVER } from './wait-reasons.ts'
 
-/** How long a member may take to answer, milliseconds: it has a promise to write. */
-const ANSWER_MS_MAX = 2000
-/** Wait between rounds, milliseconds. Up to twice as long, so that two that try at once do not go on doing so. */
+/** The timeout for a peer's reply, which includes writing a promise to disk. */
+const REPLY_MS_MAX = 2000
+/** The delay between rounds. Random jitter makes it up to twice as long, so that two proposers do not keep colliding. */
 const RETRY_MS = 300
-/** The same reasons are told again after so many rounds. */
-const SILENT_ROUNDS = 60
+/** Unchanged reasons for waiting are logged again after this many rounds. */
+const LOG_EVERY_ROUNDS = 60
 
-export interface FoundingParts extends Pick<SearchParts, 'onWait'> {
+export interface TakeoverParts extends Pick<AdmissionParts, 'onWait'> {
   readonly data: EtcdData
   readonly config: Config
   readonly tls: PeerTls | undefined
   readonly log: Log
-  /** Ends the wait with its reason. */
+  /** Aborts the wait with the signal's reason. */
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * Waits until it is certain how this member goes on, however long that takes.
+ * Waits without a timeout until this member's role in the takeover is decided.
  *
- * @returns The cluster in which its place is; undefined when it is the founder.
- * @throws MemberError or TakeoverError when it has no place there.
+ * @returns The cluster to join, or undefined if this member was chosen to bootstrap it.
+ * @throws MemberError or TakeoverError if this member cannot be part of that cluster.
  */
-export async function placeOf(parts: FoundingParts): Promise<ClusterListing | undefined> {
+export async function negotiateTakeover(parts: TakeoverParts): Promise<ClusterListing | undefined> {
   const { config, tls, log } = parts
-  const founding = new Founding(parts, (await readAcceptorState(config.dataDir)) as TakeoverAcceptorState | undefined)
-  const server = createTakeoverListener(founding, tls)
+  const participant = new TakeoverParticipant(
+    parts,
+    (await readAcceptorState(config.dataDir)) as TakeoverAcceptorState | undefined,
+  )
+  const server = createTakeoverListener(participant, tls)
   try {
     const listen = (urls: readonly URL[]): Promise<void> => server.listen(...urls)
     await listenAll(config.listenPeerUrls, listen, log)
-    let told = ''
+    let loggedReasons = ''
     for (let round = 0; ; round += 1) {
       parts.signal?.throwIfAborted()
-      const came = await founding.round()
-      if (came === 'founder') return undefined
-      if ('listing' in came) return came.listing
+      const result = await participant.runRound()
+      if (result === 'founder') return undefined
+      if ('listing' in result) return result.listing
       parts.onWait?.(WAITS_FOR_TAKEOVER)
-      const reasons = came.waitsFor.join('; ') || 'they have not agreed yet'
-      if (reasons !== told || round % SILENT_ROUNDS === 0) {
+      const reasons = result.waitsFor.join('; ') || 'they have not agreed yet'
+      if (reasons !== loggedReasons || round % LOG_EVERY_ROUNDS === 0) {
         log.warn(
           {},
-          `these data are those of one member of ${founding.members.length}: it waits for others: ${reasons}`,
+          `these data are those of one member of ${participant.members.length}: it waits for others: ${reasons}`,
         )
       }
-      told = reasons
+      loggedReasons = reasons
       await wait(RETRY_MS * (1 + Math.random()))
     }
   } finally {
     await server.close()
-    // The caller writes the same file next, and has to find the last promise in it.
-    await founding.written()
+    // The caller writes the same file next, and must find the last promise in it.
+    await participant.flush()
   }
 }
 
-type Round = 'founder' | { readonly listing: ClusterListing } | { readonly waitsFor: readonly string[] }
+type RoundResult = 'founder' | { readonly listing: ClusterListing } | { readonly waitsFor: readonly string[] }
 
-class Founding {
+class TakeoverParticipant {
   readonly members: readonly PeerListedMember[]
-  readonly #parts: FoundingParts
-  #pledge: TakeoverAcceptorState
-  /** One promise is written after the other. */
+  readonly #parts: TakeoverParts
+  #acceptorState: TakeoverAcceptorState
+  /** Serializes the writes of promises. */
   #writing: Promise<unknown> = Promise.resolve()
 
-  constructor(parts: FoundingParts, pledge: TakeoverAcceptorState = {}) {
+  constructor(parts: TakeoverParts, acceptorState: TakeoverAcceptorState = {}) {
     this.#parts = parts
-    this.#pledge = pledge
+    this.#acceptorState = acceptorState
     this.members = membersOf(parts.data).map((member) => ({ ...member, id: memberId(member.id) }))
   }
 
-  readonly standing = (): TakeoverStatus => {
+  readonly status = (): TakeoverStatus => {
     const { clusterId, memberId: id, voters, term, index, commitIndex } = this.#parts.data
-    const rest = { clusterId, term, index, commitIndex, pledge: this.#pledge }
+    const rest = { clusterId, term, index, commitIndex, pledge: this.#acceptorState }
     return { memberId: memberId(id), voters: voters.map(memberId), ...rest }
   }
 
-  hear(request: TakeoverRequest): Promise<TakeoverStatus> {
-    const heard = this.#writing.then(async () => {
-      const pledge = promiseOrAccept(this.#pledge, request.ballot, request.choice)
-      if (pledge !== this.#pledge) await writeTakeoverFile(this.#parts.config.dataDir, this.#parts.data, pledge)
-      this.#pledge = pledge
-      return this.standing()
+  handleRequest(request: TakeoverRequest): Promise<TakeoverStatus> {
+    const handled = this.#writing.then(async () => {
+      const acceptorState = promiseOrAccept(this.#acceptorState, request.ballot, request.choice)
+      if (acceptorState !== this.#acceptorState)
+        await writeTakeoverFile(this.#parts.config.dataDir, this.#parts.data, acceptorState)
+      this.#acceptorState = acceptorState
+      return this.status()
     })
-    this.#writing = heard.catch(() => {})
-    return heard
+    this.#writing = handled.catch(() => {})
+    return handled
   }
 
-  /** Resolves when all that was heard so far is on the disk, or has failed. */
-  async written(): Promise<void> {
+  /** Resolves when the writes for all requests received so far have completed or failed. */
+  async flush(): Promise<void> {
     await this.#writing
   }
 
-  /** Looks who is there, and tries to agree with them where that is up to this member. */
-  async round(): Promise<Round> {
-    const own = this.standing()
+  /** Polls the other members, and runs Paxos if this member is the one to propose. */
+  async runRound(): Promise<RoundResult> {
+    const own = this.status()
     const waitsFor: string[] = []
     const waiting: TakeoverStatus[] = [own]
     const others = this.members.filter(({ id }) => id !== own.memberId)
-    const answers = await Promise.all(others.map((member) => this.#ask(member, undefined)))
-    for (const [at, answer] of answers.entries()) {
+    const replies = await Promise.all(others.map((member) => this.#send(member, undefined)))
+    for (const [at, reply] of replies.entries()) {
       const name = this.#nameOf((others[at] as PeerListedMember).id)
-      if (answer instanceof Error) waitsFor.push(`${name} (${answer.message})`)
-      else if ('listing' in answer) {
-        const misfit = this.#misfit(answer)
-        if (misfit === undefined) {
-          checkPlace(answer.listing, own.memberId)
-          return answer
+      if (reply instanceof Error) waitsFor.push(`${name} (${reply.message})`)
+      else if ('listing' in reply) {
+        const mismatch = this.#mismatchReason(reply)
+        if (mismatch === undefined) {
+          assertMayJoin(reply.listing, own.memberId)
+          return reply
         }
-        waitsFor.push(`${name} (${misfit})`)
-      } else if (isLike(own, answer)) waiting.push(answer)
+        waitsFor.push(`${name} (${mismatch})`)
+      } else if (hasSameVoters(own, reply)) waiting.push(reply)
       else waitsFor.push(`${name} (its etcd knew other members: start the etcds once more, until they agree)`)
     }
-    const best = farthest(waiting)
-    const isChosen = waiting.some(({ pledge }) => pledge.accepted?.founder === own.memberId)
+    const best = mostUpToDate(waiting)
+    const isChosen = waiting.some(({ pledge: acceptorState }) => acceptorState.accepted?.founder === own.memberId)
     if (!isMajority(waiting, own.voters.length)) return { waitsFor }
     const choice = best === own || isChosen ? await this.#agree(own, waiting) : undefined
     if (choice?.founder === own.memberId) return 'founder'
@@ -159,11 +163,11 @@ class Founding {
 
   async #agree(own: TakeoverStatus, waiting: readonly TakeoverStatus[]): Promise<TakeoverChoice | undefined> {
     try {
-      return await agree(own, waiting, async (id, request) => {
-        if (id === own.memberId) return this.hear(request)
+      return await runPaxosRound(own, waiting, async (id, request) => {
+        if (id === own.memberId) return this.handleRequest(request)
         const member = this.members.find((other) => other.id === id)
-        const answer = member === undefined ? undefined : await this.#ask(member, request)
-        return answer === undefined || answer instanceof Error || 'listing' in answer ? undefined : answer
+        const reply = member === undefined ? undefined : await this.#send(member, request)
+        return reply === undefined || reply instanceof Error || 'listing' in reply ? undefined : reply
       })
     } catch (error) {
       if (!(error instanceof RangeError)) throw error
@@ -172,14 +176,14 @@ class Founding {
     }
   }
 
-  async #ask(
+  async #send(
     member: PeerListedMember,
     request: TakeoverRequest | undefined,
   ): Promise<TakeoverStatus | RunningMember | Error> {
     let reason = new Error('it has no peer URLs')
     for (const url of member.peerURLs) {
       try {
-        return await callTakeoverPeer(url, request, this.#parts.tls, ANSWER_MS_MAX)
+        return await callTakeoverPeer(url, request, this.#parts.tls, REPLY_MS_MAX)
       } catch (error) {
         reason = error instanceof Error ? error : new Error(String(error))
       }
@@ -187,9 +191,9 @@ class Founding {
     return reason
   }
 
-  /** Why the cluster in which another member runs is not the one that goes on with these data. */
-  #misfit({ listing: { clusterId }, appliedIndex }: RunningMember): string | undefined {
-    const own = this.standing()
+  /** Returns why another member's running cluster is not the continuation of these data, or undefined if it is. */
+  #mismatchReason({ listing: { clusterId }, appliedIndex }: RunningMember): string | undefined {
+    const own = this.status()
     if (clusterId !== own.clusterId) return `it runs in cluster ${clusterId}, and this is ${own.clusterId}`
     if (appliedIndex >= own.commitIndex) return undefined
     return appliedIndex === 0 ? 'it waits for the data itself' : 'it runs without the data of etcd: start it on them'
@@ -197,7 +201,7 @@ class Founding {
 }
 
 /** @throws MemberError */
-function checkPlace(listing: ClusterListing, self: MemberId): void {
+function assertMayJoin(listing: ClusterListing, self: MemberId): void {
   const listed = listing.members.find(({ id }) => id === self)
   if (listed?.clientURLs.length === 0) return
   const { code, sentence } = listed === undefined ? memberRemovedRejection() : alreadyBootstrappedRejection(self)

@@ -1,61 +1,60 @@
 /**
- * The members of an etcd cluster agree on the one whose data go on.
+ * Uses Paxos (`replica/admission/paxos.ts`) to choose the member of an etcd cluster whose data the muster cluster continues from. Pure.
  *
- * Owns: one attempt to agree, by the rules of Paxos (`replica/admission/paxos.ts`). So there
- * is never a second founder, whoever is down, late or killed in between. The choice is made as Raft elects (paper, 5.4.1): the last entry of
- * the founder's log is not behind that of any of a majority, so it has everything that etcd acknowledged. Pure. Leaves to others:
- * keeping promises, and reaching the others (`takeover-cluster.ts`).
+ * Two members are never chosen, even if members are down, late or killed. The choice follows Raft's election restriction (paper, 5.4.1):
+ * the chosen log is at least as up to date as those of a majority, so it has everything that etcd acknowledged. `takeover-cluster.ts`
+ * persists promises and does the networking.
  */
 
 import type { TakeoverChoice, TakeoverRequest, TakeoverStatus } from '../../peer/etcd-takeover.ts'
 import type { MemberId } from '../../raft/types.ts'
 import { hasPromised, isChosen, isMajority, nextBallot, valueToPropose } from '../../replica/admission/paxos.ts'
 
-/** Carries a request to a member, this one too. Undefined: there was no answer. */
-export type Ask = (id: MemberId, request: TakeoverRequest) => Promise<TakeoverStatus | undefined>
+/** Sends a request to a member, which may be this one. Resolves to undefined if there is no reply. */
+export type SendTakeoverRequest = (id: MemberId, request: TakeoverRequest) => Promise<TakeoverStatus | undefined>
 
 /**
- * One attempt. Undefined: it came to nothing, and may be made again.
+ * Makes one attempt. Returns undefined if it failed and may be retried.
  *
- * @param seen Where others stood a moment ago.
- * @throws RangeError when a choice from earlier does not have all that is known to be acknowledged.
+ * @param seen The most recently polled states of the members.
+ * @throws RangeError if an earlier choice lacks entries that are known to be acknowledged.
  */
-export async function agree(
+export async function runPaxosRound(
   own: TakeoverStatus,
   seen: readonly TakeoverStatus[],
-  ask: Ask,
+  send: SendTakeoverRequest,
 ): Promise<TakeoverChoice | undefined> {
   const ballot = nextBallot([own, ...seen], own.memberId)
-  const askAll = async (ids: readonly MemberId[], request: TakeoverRequest): Promise<readonly TakeoverStatus[]> => {
-    const answers = await Promise.all(ids.map((id) => ask(id, request)))
-    return answers.filter((answer) => answer !== undefined && isLike(own, answer)) as readonly TakeoverStatus[]
+  const sendToAll = async (ids: readonly MemberId[], request: TakeoverRequest): Promise<readonly TakeoverStatus[]> => {
+    const replies = await Promise.all(ids.map((id) => send(id, request)))
+    return replies.filter((reply) => reply !== undefined && hasSameVoters(own, reply)) as readonly TakeoverStatus[]
   }
-  // Its own promise comes first, so that a next life takes another number.
-  if (!(await askAll([own.memberId], { ballot })).some((answer) => hasPromised(answer, ballot))) return undefined
-  const promises = (await askAll(own.voters, { ballot })).filter((answer) => hasPromised(answer, ballot))
+  // Persist our own promise first, so that this member uses a higher ballot after a restart.
+  if (!(await sendToAll([own.memberId], { ballot })).some((reply) => hasPromised(reply, ballot))) return undefined
+  const promises = (await sendToAll(own.voters, { ballot })).filter((reply) => hasPromised(reply, ballot))
   if (!isMajority(promises, own.voters.length)) return undefined
-  const best = farthest(promises)
+  const best = mostUpToDate(promises)
   const { founder, index } = valueToPropose(promises, { founder: best.memberId, index: best.index })
   const choice = { founder, index }
   if (promises.some(({ commitIndex }) => commitIndex > choice.index)) {
     throw new RangeError(`member ${choice.founder} was chosen, and lacks what was acknowledged since`)
   }
   const ids = promises.map(({ memberId }) => memberId)
-  return isChosen(await askAll(ids, { ballot, choice }), ballot, own.voters.length) ? choice : undefined
+  return isChosen(await sendToAll(ids, { ballot, choice }), ballot, own.voters.length) ? choice : undefined
 }
 
-/** The one whose log ends last; of equal ones always the same. */
-export function farthest(standings: readonly TakeoverStatus[]): TakeoverStatus {
-  return standings.reduce((best, each) => {
+/** The member with the most up-to-date log. Ties are broken by member id. */
+export function mostUpToDate(states: readonly TakeoverStatus[]): TakeoverStatus {
+  return states.reduce((best, each) => {
     const order = each.term - best.term || each.index - best.index || (each.memberId > best.memberId ? 1 : -1)
     return order > 0 ? each : best
   })
 }
 
 /**
- * Whether both count majorities of the same members. etcd changes one at a time, so majorities before and after a change have a member in
- * common, which knows of it or not.
+ * Whether both have the same cluster id and voters, and so count the same majorities. etcd changes one member at a time, so the majorities
+ * before and after a change share a member, which has either the old or the new list.
  */
-export function isLike(own: TakeoverStatus, other: TakeoverStatus): boolean {
+export function hasSameVoters(own: TakeoverStatus, other: TakeoverStatus): boolean {
   return own.clusterId === other.clusterId && [...own.voters].sort().join() === [...other.voters].sort().join()
 }

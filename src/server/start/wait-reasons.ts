@@ -1,8 +1,8 @@
 /**
- * Why a starting member waits for the others, in words that any client may read.
+ * Messages that explain why a starting member is waiting for the others. They are safe to show to any client.
  *
- * A member cannot check logins before it serves. So these sentences hold only counts, error codes and fixed text. Addresses, names and
- * the details of certificates stay in the log.
+ * A member cannot check logins before it serves, so these messages contain only counts, error codes and fixed text. Addresses, names and
+ * certificate details go only to the log.
  */
 import type { PeerErrorCode } from '../../peer/errors.ts'
 import type { RemoteStatus } from '../../peer/remote-peer.ts'
@@ -20,7 +20,7 @@ const CONNECTION_FAILURES: Partial<Record<PeerErrorCode, string>> = {
 }
 
 /** For a member that has its data, and belongs to a cluster. */
-export function waitsForMajority(remotes: readonly Pick<RemoteStatus, 'connectedSinceMs' | 'lastFailure'>[]): string {
+export function majorityWaitReason(remotes: readonly Pick<RemoteStatus, 'connectedSinceMs' | 'lastFailure'>[]): string {
   const waiting = 'waiting until it has caught up with a majority of the cluster'
   const disconnected = remotes.filter(({ connectedSinceMs }) => connectedSinceMs === undefined)
   if (disconnected.length === 0) return waiting
@@ -30,11 +30,11 @@ export function waitsForMajority(remotes: readonly Pick<RemoteStatus, 'connected
   return `${waiting}. ${count}${causes.length === 0 ? '' : ` (${causes.join('; ')})`}`
 }
 
-/** For a member that founds, joins or rejoins a cluster. @param answers Those of the other members' peer ports. */
-export function waitsForAdmission(answers: readonly PeerProbeResult[]): string {
-  const reached = answers.filter((answer) => !('silence' in answer)).length
-  const goal = answers.some((answer) => 'listing' in answer)
+/** For a member that bootstraps, joins or rejoins a cluster. @param replies The results of probing the other members' peer ports. */
+export function admissionWaitReason(replies: readonly PeerProbeResult[]): string {
+  const reached = replies.filter((reply) => !('silence' in reply)).length
+  const goal = replies.some((reply) => 'listing' in reply)
     ? 'to be admitted to the cluster'
     : 'to found or join a cluster'
-  return `waiting ${goal}. It reaches ${reached} of ${answers.length} peer URLs of other members`
+  return `waiting ${goal}. It reaches ${reached} of ${replies.length} peer URLs of other members`
 }

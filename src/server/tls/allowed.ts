@@ -1,8 +1,6 @@
 /**
- * Whether a certificate that is in order is also one of those that are allowed here.
- *
- * Owns: the rules of `--peer-cert-allowed-cn`, `--peer-cert-allowed-hostname` and `--client-cert-allowed-hostname`. Both
- * ends of a connection between members are held to them, as in etcd.
+ * Checks a valid certificate against `--peer-cert-allowed-cn`, `--peer-cert-allowed-hostname` and `--client-cert-allowed-hostname`. As in
+ * etcd, both ends of a peer connection are checked.
  */
 import { X509Certificate } from 'node:crypto'
 import { checkServerIdentity, type PeerCertificate } from 'node:tls'
@@ -18,7 +16,7 @@ export function whyNotAllowed(
   const { allowedCn, allowedHostname } = settings
   if (allowedCn !== '') {
     const names = [certificate.subject?.CN ?? []].flat()
-    // Of several common names Go takes the last, so a certificate cannot smuggle one in.
+    // Like Go, use only the last of several common names, so that a certificate cannot pass by listing an extra one.
     if (names.at(-1) !== allowedCn) return `its common name is "${names.at(-1) ?? ''}" and has to be "${allowedCn}"`
   }
   if (allowedHostname !== '' && checkServerIdentity(allowedHostname, certificate) !== undefined) {

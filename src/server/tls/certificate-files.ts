@@ -1,96 +1,101 @@
 /**
- * The files of one side over time: what was read last, and that a change is noticed.
+ * Reloads the client or peer certificate files when they change, and keeps the old version if the new one is unusable.
  *
- * Owns: when files are looked at, which version is in use, and the lines about it. Leaves to others: what is in them
- * (`certificates.ts`), who uses them (`secure-server.ts`, `tls-side.ts`).
- *
- * Files are looked at, once a second; nothing is asked of the system's notification of changes, which is unreliable over
- * links that are swapped, network file systems and folders that are replaced.
+ * The files are polled once a second. File system notifications are unreliable for swapped symlinks, network file systems and replaced
+ * directories.
  */
 
 import type { Log } from '../../platform/logger.ts'
 import type { TlsConfig } from '../config/config.ts'
-import { filesOf, type Material, readMaterial, stampOf, type TlsFile } from './certificates.ts'
+import { filesOf, readMaterial, stampOf, type TlsFile, type TlsMaterial } from './certificates.ts'
 import { faultsOf } from './faults.ts'
-import { demandsCertificate, TLS_LIMITS, type TlsError, type TlsRole } from './settings.ts'
+import { requiresCertificate, TLS_LIMITS, type TlsError, type TlsRole } from './settings.ts'
 
 export interface CertificateFilesOptions {
   readonly role: TlsRole
   readonly settings: TlsConfig
   readonly log: Log
-  /** Wall clock, milliseconds: what validity is compared with. */
+  /** The wall clock against which validity is checked. */
   readonly nowMs: () => number
   /** Hosts of the https URLs that the member advertises. */
   readonly advertised?: readonly string[] | undefined
-  /** Called before each look; makes a new pair when the present one of our own has expired. */
-  readonly renew?: (present: Material) => Promise<void>
+  /** Called before each check. Generates a new self-signed pair if the current one has expired. */
+  readonly renew?: (current: TlsMaterial) => Promise<void>
 }
 
-/** The present certificates of one side, read again when their files change. */
+/** The current certificates for client or peer connections, reloaded when their files change. */
 export class CertificateFiles {
   readonly #options: CertificateFilesOptions
   readonly #files: readonly TlsFile[]
-  #material: Material
+  #material: TlsMaterial
   #faults: readonly string[]
-  /** Of what `#material` was made. */
+  /** The stamp of the files from which `#material` was read. */
   #stamp: string
-  /** A state of the files that failed once: it may be one that somebody is about to change. */
-  #doubtful: string | undefined
-  /** Why that state cannot be used, as the log was told it. */
-  #told = ''
-  /** Whether a line was written about the end of the present certificate. */
-  #endTold = false
-  #looking: Promise<void> | undefined
+  /** The stamp of files that have failed to load once. They may be in the middle of being replaced. */
+  #failedStamp: string | undefined
+  /** The logged reason why those files cannot be used. */
+  #loggedReason = ''
+  /** Whether a warning about the current certificate's validity period has been logged. */
+  #isValidityLogged = false
+  #checking: Promise<void> | undefined
   #timer: NodeJS.Timeout | undefined
   readonly #listeners = new Set<() => void>()
 
-  private constructor(options: CertificateFilesOptions, files: readonly TlsFile[], material: Material, stamp: string) {
+  private constructor(
+    options: CertificateFilesOptions,
+    files: readonly TlsFile[],
+    material: TlsMaterial,
+    stamp: string,
+  ) {
     this.#options = options
     this.#files = files
     this.#material = material
     this.#faults = this.#faultsOf(material)
     this.#stamp = stamp
-    this.#tellDoubts()
-    this.#tellValidity()
+    this.#logWarnings()
+    this.#logValidity()
   }
 
   /**
-   * Reads the files, and looks at them from now on.
+   * Reads the files, and starts polling them.
    *
-   * @throws TlsError as `readMaterial`. A certificate that has expired is used all the same, with a line in the log: a member
-   * that does not start serves nobody, and not all clients look at the date.
+   * @throws TlsError as `readMaterial`. An expired certificate is still used, with a warning: a member that does not start serves no
+   * clients, and not all clients check the date.
    */
   static async open(options: CertificateFilesOptions): Promise<CertificateFiles> {
     const files = filesOf(options.role, options.settings)
     const stamp = await stampOf(files)
     const material = await readMaterial(options.role, options.settings)
     const opened = new CertificateFiles(options, files, material, stamp)
-    opened.#timer = setInterval(() => void opened.look(), TLS_LIMITS.lookMs).unref()
+    opened.#timer = setInterval(() => void opened.checkNow(), TLS_LIMITS.pollIntervalMs).unref()
     return opened
   }
 
-  get material(): Material {
+  get material(): TlsMaterial {
     return this.#material
   }
 
-  /** What the operator has to mend before the next start. Outside a folder, others may have their own ways to check certificates. */
-  get trouble(): string | undefined {
-    if (this.#told !== '') return `the changed certificate files are not used: ${this.#told}`
+  /**
+   * A problem that the operator must fix before the next start. Certificate faults count only with a member's folder, since other setups
+   * may verify certificates in their own way.
+   */
+  get problem(): string | undefined {
+    if (this.#loggedReason !== '') return `the changed certificate files are not used: ${this.#loggedReason}`
     return this.#options.settings.folder === undefined ? undefined : this.#faults[0]
   }
 
-  /** `listener` is called after each change of `material`. Returns how to stop that. */
+  /** `listener` is called after each change of `material`. Returns a function that unsubscribes it. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
   }
 
-  /** Looks at the files now. Never rejects. A state that cannot be used is reported when it is met for the second time. */
-  look(): Promise<void> {
-    this.#looking ??= this.#look().finally(() => {
-      this.#looking = undefined
+  /** Checks the files now. Never rejects. Unusable files are reported when a second check finds them unchanged. */
+  checkNow(): Promise<void> {
+    this.#checking ??= this.#check().finally(() => {
+      this.#checking = undefined
     })
-    return this.#looking
+    return this.#checking
   }
 
   close(): void {
@@ -98,93 +103,93 @@ export class CertificateFiles {
     this.#listeners.clear()
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { role, settings, renew, log } = this.#options
     try {
       await renew?.(this.#material)
     } catch (error) {
       log.error({ tls: role, err: error }, 'cannot renew the self-signed certificate')
     }
-    this.#tellValidity()
+    this.#logValidity()
     const stamp = await stampOf(this.#files)
     if (stamp === this.#stamp) return this.#use(this.#material, stamp)
     try {
       const material = await readMaterial(role, settings)
-      // Somebody writes them this very moment: what was read may be parts of two versions.
+      // The files changed during the read, so the result may mix two versions.
       if ((await stampOf(this.#files)) !== stamp) return
-      const older = this.#whyWorse(material)
-      if (older !== undefined) this.#refuse(stamp, older)
+      const regression = this.#regressionIn(material)
+      if (regression !== undefined) this.#reject(stamp, regression)
       else this.#use(material, stamp)
     } catch (error) {
-      this.#refuse(stamp, (error as TlsError).message)
+      this.#reject(stamp, (error as TlsError).message)
     }
   }
 
-  /** Files do not replace those in use if they have a fault that those lack. */
-  #whyWorse(material: Material): string | undefined {
-    if (material.doubts.length > this.#material.doubts.length) return material.doubts.at(-1)
+  /** Returns a fault of the new files that the current ones lack. Such files are not used. */
+  #regressionIn(material: TlsMaterial): string | undefined {
+    if (material.warnings.length > this.#material.warnings.length) return material.warnings.at(-1)
     if (this.#validityProblem(this.#material) !== undefined) return undefined
     return this.#validityProblem(material) ?? this.#faultsOf(material).find((fault) => !this.#faults.includes(fault))
   }
 
-  #faultsOf(material: Material): readonly string[] {
+  #faultsOf(material: TlsMaterial): readonly string[] {
     const { role, settings, advertised = [] } = this.#options
-    const faults = faultsOf(material, advertised, role === 'peer' && demandsCertificate(settings))
+    const faults = faultsOf(material, advertised, role === 'peer' && requiresCertificate(settings))
     return faults.map((fault) => `the certificate in ${settings.certFile} ${fault}`)
   }
 
-  #use(material: Material, stamp: string): void {
+  #use(material: TlsMaterial, stamp: string): void {
     this.#stamp = stamp
-    this.#doubtful = undefined
-    this.#told = ''
+    this.#failedStamp = undefined
+    this.#loggedReason = ''
     if (material.fingerprint === this.#material.fingerprint) return
     this.#material = material
     this.#faults = this.#faultsOf(material)
-    this.#endTold = false
+    this.#isValidityLogged = false
     const { role, log } = this.#options
     const { leaf } = material
     const about = leaf === undefined ? {} : { subject: leaf.subject, validTo: leaf.validToDate.toISOString() }
     const files = this.#files.map(({ path }) => path)
     log.info({ tls: role, files, ...about }, 'certificate files have changed: new connections use the new ones')
-    this.#tellDoubts()
-    this.#tellValidity()
+    this.#logWarnings()
+    this.#logValidity()
     for (const listener of this.#listeners) listener()
   }
 
   /**
-   * Pairs are commonly replaced one file after the other, so a first failure says little: the same state has to fail twice
-   * before it is worth a line, which is written once. It is tried again at each look all the same: its time may come, and what
-   * kept it from being read may pass, without any change of the files.
+   * Logs a failure once, and only when the same files have failed twice, since certificate and key are usually replaced one after the
+   * other. The files are still retried at each check: the certificate may become valid, or a read error may pass, without any change to
+   * them.
    */
-  #refuse(stamp: string, reason: string): void {
-    if (this.#doubtful !== stamp) {
-      this.#doubtful = stamp
-      this.#told = ''
+  #reject(stamp: string, reason: string): void {
+    if (this.#failedStamp !== stamp) {
+      this.#failedStamp = stamp
+      this.#loggedReason = ''
       return
     }
-    if (this.#told === reason) return
-    this.#told = reason
+    if (this.#loggedReason === reason) return
+    this.#loggedReason = reason
     const { role, log } = this.#options
     log.error({ tls: role, reason }, 'certificate files have changed and cannot be used: those read before stay in use')
   }
 
-  #tellDoubts(): void {
+  #logWarnings(): void {
     const { role, log } = this.#options
-    for (const reason of this.#material.doubts) log.warn({ tls: role, reason }, 'a file of certificates is damaged')
+    for (const reason of this.#material.warnings) log.warn({ tls: role, reason }, 'a file of certificates is damaged')
     for (const reason of this.#faults)
       log.warn({ tls: role, reason }, 'others may refuse the certificate that is in use')
   }
 
-  #tellValidity(): void {
-    if (this.#endTold) return
+  #logValidity(): void {
+    if (this.#isValidityLogged) return
     const reason = this.#validityProblem(this.#material)
     if (reason === undefined) return
-    this.#endTold = true
+    this.#isValidityLogged = true
     this.#options.log.warn({ tls: this.#options.role, reason }, 'others will refuse the certificate that is in use')
   }
 
-  /** Names the file and the reason. */
-  #validityProblem({ chain }: Material): string | undefined {
+  /** Returns a message that names the file and the reason, or undefined if the chain is currently valid. */
+  #validityProblem({ chain }: TlsMaterial): string | undefined {
     const nowMs = this.#options.nowMs()
     for (const [at, { validFromDate, validToDate }] of chain.entries()) {
       const { path, flag } = this.#files[0] as TlsFile

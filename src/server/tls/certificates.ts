@@ -1,7 +1,5 @@
 /**
- * From files to certificates: reading them, and saying in one sentence what is wrong with which.
- *
- * Owns: reading, parsing, and whether the parts fit together. Leaves to others: when to read (`certificate-files.ts`).
+ * Reads and parses certificate, key, CA and CRL files, and checks that they fit together. Each error names the file and the problem.
  */
 
 import { constants, createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
@@ -20,41 +18,41 @@ import { type PeerCheck, peerCheckOf } from './peer-rules.ts'
 import { Revocations } from './revocation.ts'
 import { flagOf, TLS_LIMITS, TlsError, type TlsRole } from './settings.ts'
 
-/** A certificate, or what is left of one whose end was cut off. */
+/** Matches a certificate, even if it is truncated. */
 const PEM_CERTIFICATE = /-----BEGIN (?:TRUSTED )?CERTIFICATE-----[^-]*(?<end>-----END (?:TRUSTED )?CERTIFICATE-----)?/g
 const PEM_CRL = /-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/g
-/** The tag of an ASN.1 sequence: how a list that is not PEM begins. */
+/** The tag of an ASN.1 sequence, with which a DER file begins. */
 const DER_SEQUENCE = 0x30
 
-/** One of the files of a side. */
+/** One TLS file. */
 export interface TlsFile {
   /** The flag that named it. */
   readonly flag: string
   readonly path: string
 }
 
-/** Everything that a side of TLS consists of, read at one time. */
-export interface Material {
-  /** As `tls.createSecureContext` and `Server.setSecureContext` take it. */
+/** All TLS material for client or peer connections, read at one time. */
+export interface TlsMaterial {
+  /** The options for `tls.createSecureContext` and `Server.setSecureContext`. */
   readonly options: SecureContextOptions
   /** Made from `options`, for dialling. */
   readonly context: SecureContext
-  /** The first certificate of the file; undefined without one, for a side that only dials. */
+  /** The first certificate of the file. Undefined if there is none, for a side that only dials. */
   readonly leaf: X509Certificate | undefined
   /** From `leaf` towards its root, as far as the files go. */
   readonly chain: readonly X509Certificate[]
-  /** The CAs by which others check `leaf`. Empty: they are not known here. */
+  /** The CAs against which other parties verify `leaf`. Empty if they are not known here. */
   readonly anchors: readonly X509Certificate[]
   readonly peerCheck: PeerCheck | undefined
-  /** Over all contents: equal contents, equal fingerprint. */
+  /** A hash of the contents of all files. */
   readonly fingerprint: string
-  /** The lists, where others than OpenSSL have to look at them. */
+  /** The CRLs, if muster has to check them instead of OpenSSL. */
   readonly revocations: Revocations | undefined
-  /** What is wrong with files that can be used all the same, each in a sentence. */
-  readonly doubts: readonly string[]
+  /** Messages about problems in files that are still usable. */
+  readonly warnings: readonly string[]
 }
 
-/** The files of a side that are given. */
+/** The configured files for client or peer connections. */
 export function filesOf(role: TlsRole, settings: TlsConfig): readonly TlsFile[] {
   const files: TlsFile[] = [
     { flag: flagOf(role, 'cert-file'), path: settings.certFile },
@@ -66,15 +64,15 @@ export function filesOf(role: TlsRole, settings: TlsConfig): readonly TlsFile[] 
   return files.filter(({ path }) => path !== '')
 }
 
-/** The oldest folders of `muster init` lack it. */
+/** The additional file in a member's folder. The oldest folders from `muster init` lack it. */
 function folderFileOf(role: TlsRole, { folder }: TlsConfig): TlsFile {
   const name = role === 'client' ? FolderFile.ca : FolderFile.peerRules
   return { flag: '--config-file', path: folder === undefined ? '' : join(folder, name) }
 }
 
 /**
- * What distinguishes the files from what they were: identity, size and times of what each path leads to. Follows links, so
- * that a swapped link to a folder of files is seen. Never throws; a file that is missing is a state like any other.
+ * Returns a stamp that changes when the files do: the device, inode, size and times of each. It follows symlinks, so that a swapped link to
+ * a directory is detected. Never throws. A missing file gives its error code as the stamp.
  */
 export async function stampOf(files: readonly TlsFile[]): Promise<string> {
   const stamps = await Promise.all(
@@ -96,50 +94,51 @@ export async function stampOf(files: readonly TlsFile[]): Promise<string> {
  * @throws TlsError MUSTER_TLS_FILE: one cannot be read or does not hold what it should, or certificate and key do not fit.
  * MUSTER_TLS_SETTINGS: a cipher suite is unknown.
  */
-export async function readMaterial(role: TlsRole, settings: TlsConfig): Promise<Material> {
+export async function readMaterial(role: TlsRole, settings: TlsConfig): Promise<TlsMaterial> {
   const [certFile, keyFile, caFile, crlFile] = (['cert-file', 'key-file', 'trusted-ca-file', 'crl-file'] as const).map(
     (setting, at): TlsFile => ({ flag: flagOf(role, setting), path: pathsOf(settings)[at] as string }),
   ) as [TlsFile, TlsFile, TlsFile, TlsFile]
-  // One after the other: of several files that are wrong, the same one is named every time.
+  // Read sequentially, so that the same file is reported every time if several are invalid.
   const cert = await readBytes(certFile)
   const key = await readBytes(keyFile)
   const ca = await readBytes(caFile)
   const crl = await readBytes(crlFile)
   const folderFile = folderFileOf(role, settings)
-  const ofFolder = existsSync(folderFile.path) ? await readBytes(folderFile) : undefined
-  const shown = cert === undefined ? NO_CERTIFICATES : certificatesIn(certFile, cert)
+  const folderBytes = existsSync(folderFile.path) ? await readBytes(folderFile) : undefined
+  const presented = cert === undefined ? NO_CERTIFICATES : certificatesIn(certFile, cert)
   const trusted = ca === undefined ? NO_CERTIFICATES : certificatesIn(caFile, ca)
   const privateKey = key === undefined ? undefined : privateKeyIn(keyFile, key)
-  const chain = inOrder(shown.certificates, privateKey)
+  const chain = orderChain(presented.certificates, privateKey)
   const leaf = chain[0]
   if (leaf !== undefined && privateKey !== undefined && !leaf.checkPrivateKey(privateKey)) {
-    if (shown.doubts.length > 0) throw fileError(certFile, CUT_OFF)
+    if (presented.warnings.length > 0) throw fileError(certFile, TRUNCATED)
     throw fileError(keyFile, `is not the key of the certificate in ${certFile.path}`)
   }
   const ciphers = opensslCiphers(settings.cipherSuites)
-  const lists = crl === undefined ? [] : revocationsIn(crlFile, crl)
+  const crls = crl === undefined ? [] : crlsIn(crlFile, crl)
   const checked: SecureContextOptions = {
     minVersion: 'TLSv1.2',
-    // As in Go: whom a connection belongs to does not change in its middle.
+    // As in Go: the identity of a connection's peer cannot change after the handshake.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     ...(leaf === undefined ? {} : { cert: chain.join('\n') }),
     ...(privateKey === undefined ? {} : { key: privateKey.export({ type: 'pkcs8', format: 'pem' }) }),
     ...(ca === undefined ? systemRoots(role, settings) : { ca: trusted.certificates.map(String) }),
-    ...(crl === undefined ? {} : { crl: [...lists] }),
+    ...(crl === undefined ? {} : { crl: [...crls] }),
     ...(ciphers === undefined ? {} : { ciphers }),
   }
-  const wholeContext = makeContext(crlFile, certFile, checked)
-  const revocations = crl === undefined ? undefined : unlessOpenssl(lists, trusted.certificates)
-  const options = revocations === undefined ? checked : withoutLists(checked)
-  const context = revocations === undefined ? wholeContext : createSecureContext(options)
+  const contextWithCrls = makeContext(crlFile, certFile, checked)
+  const revocations = crl === undefined ? undefined : fallbackRevocations(crls, trusted.certificates)
+  const options = revocations === undefined ? checked : withoutCrls(checked)
+  const context = revocations === undefined ? contextWithCrls : createSecureContext(options)
   const hash = createHash('sha256')
-  for (const bytes of [cert, key, ca, crl, ofFolder]) hash.update(`${bytes?.length}:`).update(bytes ?? '')
-  const doubts = [...shown.doubts, ...trusted.doubts]
-  const anchors = (role === 'peer' ? trusted : ofFolder && certificatesIn(folderFile, ofFolder))?.certificates ?? []
+  for (const bytes of [cert, key, ca, crl, folderBytes]) hash.update(`${bytes?.length}:`).update(bytes ?? '')
+  const warnings = [...presented.warnings, ...trusted.warnings]
+  const anchors =
+    (role === 'peer' ? trusted : folderBytes && certificatesIn(folderFile, folderBytes))?.certificates ?? []
   return {
-    ...{ options, context, leaf, anchors, fingerprint: hash.digest('base64'), revocations, doubts },
+    ...{ options, context, leaf, anchors, fingerprint: hash.digest('base64'), revocations, warnings },
     chain: leaf === undefined ? [] : chainOf(leaf, [...anchors, ...trusted.certificates, ...chain]),
-    peerCheck: role === 'peer' ? ofFolder && peerCheckIn(folderFile, ofFolder) : undefined,
+    peerCheck: role === 'peer' ? folderBytes && peerCheckIn(folderFile, folderBytes) : undefined,
   }
 }
 
@@ -153,8 +152,8 @@ function peerCheckIn(file: TlsFile, bytes: Buffer): PeerCheck {
 
 /** @throws TlsError */
 export async function readCertificates(file: TlsFile): Promise<readonly X509Certificate[]> {
-  const { certificates, doubts } = certificatesIn(file, (await readBytes(file)) ?? Buffer.alloc(0))
-  if (doubts.length > 0) throw fileError(file, CUT_OFF)
+  const { certificates, warnings } = certificatesIn(file, (await readBytes(file)) ?? Buffer.alloc(0))
+  if (warnings.length > 0) throw fileError(file, TRUNCATED)
   return certificates
 }
 
@@ -167,7 +166,7 @@ function pathsOf({ certFile, keyFile, trustedCaFile, crlFile }: TlsConfig): read
   return [certFile, keyFile, trustedCaFile, crlFile]
 }
 
-/** Who vouches where no file says so: the library's list and, as for Go programs, the machine's. */
+/** The CAs to trust if no file is given: Node.js's bundled list and, as for Go programs, the system's. */
 function systemRoots(role: TlsRole, settings: TlsConfig): SecureContextOptions {
   if (role === 'client' && !settings.clientCertAuth) return {}
   return { ca: [...systemCas()] }
@@ -194,20 +193,20 @@ async function readBytes(file: TlsFile): Promise<Buffer | undefined> {
 
 interface Certificates {
   readonly certificates: readonly X509Certificate[]
-  readonly doubts: readonly string[]
+  readonly warnings: readonly string[]
 }
 
-const CUT_OFF = 'holds a truncated certificate'
-const NO_CERTIFICATES: Certificates = { certificates: [], doubts: [] }
+const TRUNCATED = 'holds a truncated certificate'
+const NO_CERTIFICATES: Certificates = { certificates: [], warnings: [] }
 
-/** As in Go, one that was cut off is passed over, and the others count; unlike there, somebody hears of it. */
+/** As in Go, a truncated certificate is skipped and the others are used. Unlike Go, this also returns a warning. */
 function certificatesIn(file: TlsFile, bytes: Buffer): Certificates {
   const blocks = [...textOf(file, bytes).matchAll(PEM_CERTIFICATE)]
   const certificates: X509Certificate[] = []
-  const doubts: string[] = []
+  const warnings: string[] = []
   for (const [at, { 0: block, groups }] of blocks.entries()) {
     if (groups?.['end'] === undefined) {
-      doubts.push(`${file.path} (${file.flag}) ${CUT_OFF} (number ${at + 1}): it does not count`)
+      warnings.push(`${file.path} (${file.flag}) ${TRUNCATED} (number ${at + 1}): it does not count`)
       continue
     }
     try {
@@ -216,12 +215,12 @@ function certificatesIn(file: TlsFile, bytes: Buffer): Certificates {
       throw fileError(file, `holds a certificate that is damaged (number ${at + 1})`, error)
     }
   }
-  if (certificates.length > 0) return { certificates, doubts }
-  throw fileError(file, doubts.length > 0 ? CUT_OFF : noPem(bytes, 'certificate', 'x509'))
+  if (certificates.length > 0) return { certificates, warnings }
+  throw fileError(file, warnings.length > 0 ? TRUNCATED : noPemMessage(bytes, 'certificate', 'x509'))
 }
 
-/** Somebody may have put the CA first: the certificate whose key this is leads, then those who vouch for it, each for the one before. */
-function inOrder(certificates: readonly X509Certificate[], key: KeyObject | undefined): readonly X509Certificate[] {
+/** Puts the certificate that matches the key first, followed by its issuers in order, since the file may begin with the CA. */
+function orderChain(certificates: readonly X509Certificate[], key: KeyObject | undefined): readonly X509Certificate[] {
   const own =
     certificates.find((certificate) => key !== undefined && certificate.checkPrivateKey(key)) ?? certificates[0]
   return own === undefined ? [] : [...new Set([...chainOf(own, certificates), ...certificates])]
@@ -233,7 +232,7 @@ function privateKeyIn(file: TlsFile, bytes: Buffer): KeyObject {
     throw fileError(file, "is in OpenSSH's format: convert it to PEM with ssh-keygen -p -m PEM")
   }
   const [pem] = /-----BEGIN (?:[A-Z0-9]+ )*PRIVATE KEY-----[\s\S]*/.exec(text) ?? []
-  if (pem === undefined) throw fileError(file, noPem(bytes, 'private key', 'pkey'))
+  if (pem === undefined) throw fileError(file, noPemMessage(bytes, 'private key', 'pkey'))
   if (/-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m.test(text)) {
     throw fileError(file, 'is encrypted, and there is nobody to ask for the passphrase: decrypt it')
   }
@@ -244,7 +243,7 @@ function privateKeyIn(file: TlsFile, bytes: Buffer): KeyObject {
   }
 }
 
-/** PEM is ASCII, and what stands around it may be in any encoding; but Windows also saves all of it as UTF-16. */
+/** PEM is ASCII, and the text around it may be in any encoding. Windows may also save the whole file as UTF-16. */
 function textOf(file: TlsFile, bytes: Buffer): string {
   if (!/^(\xff\xfe|\xfe\xff)/.test(bytes.toString('latin1', 0, 2))) return bytes.toString('latin1')
   try {
@@ -254,34 +253,34 @@ function textOf(file: TlsFile, bytes: Buffer): string {
   }
 }
 
-/** @param command the one of openssl that makes PEM of other forms. */
-function noPem(bytes: Buffer, what: string, command: 'x509' | 'pkey'): string {
+/** @param command the openssl subcommand that converts other formats to PEM. */
+function noPemMessage(bytes: Buffer, what: string, command: 'x509' | 'pkey'): string {
   if (bytes.length === 0) return 'is empty'
   const isDer = bytes[0] === DER_SEQUENCE && bytes.length > 1 && bytes.readUInt8(1) >= 0x80
   return `holds no ${what} in PEM${isDer ? `, but looks like DER: convert it with openssl ${command} -inform DER` : ''}`
 }
 
-/** Lists in PEM; a list in DER, as CAs publish them, is put into that form. */
-function revocationsIn(file: TlsFile, bytes: Buffer): readonly string[] {
+/** Returns the CRLs in PEM. A CRL in DER, as CAs publish them, is converted. */
+function crlsIn(file: TlsFile, bytes: Buffer): readonly string[] {
   const blocks = bytes.toString('latin1').match(PEM_CRL)
   if (blocks !== null) return blocks
   if (bytes[0] !== DER_SEQUENCE) throw fileError(file, 'holds no revocation list in PEM or DER')
   return [`-----BEGIN X509 CRL-----\n${bytes.toString('base64').replace(/.{1,64}/g, '$&\n')}-----END X509 CRL-----\n`]
 }
 
-/** Undefined: OpenSSL can check all of them, since each root that is trusted has a list. */
-function unlessOpenssl(lists: readonly string[], trusted: readonly X509Certificate[]): Revocations | undefined {
-  const revocations = new Revocations(lists.map((pem) => Buffer.from(pem.replace(/-----[^-]+-----/g, ''), 'base64')))
+/** Returns undefined if OpenSSL can do the checking, because every trusted root has a CRL. */
+function fallbackRevocations(crls: readonly string[], trusted: readonly X509Certificate[]): Revocations | undefined {
+  const revocations = new Revocations(crls.map((pem) => Buffer.from(pem.replace(/-----[^-]+-----/g, ''), 'base64')))
   const roots = trusted.filter((certificate) => certificate.checkIssued(certificate))
-  return roots.length > 0 && roots.every((root) => revocations.knows(root)) ? undefined : revocations
+  return roots.length > 0 && roots.every((root) => revocations.hasCrlFrom(root)) ? undefined : revocations
 }
 
-/** A session that is taken up again has no chain to look at, so there are none. */
-function withoutLists({ crl: _, ...options }: SecureContextOptions): SecureContextOptions {
+/** Also disables session tickets, since a resumed session has no chain to check. */
+function withoutCrls({ crl: _, ...options }: SecureContextOptions): SecureContextOptions {
   return { ...options, secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET }
 }
 
-/** What is left to fail are lists, since certificates and key were parsed, and certificates that OpenSSL finds too weak. */
+/** Certificates and key have been parsed already, so only a CRL, or a certificate that OpenSSL finds too weak, can fail here. */
 function makeContext(crlFile: TlsFile, certFile: TlsFile, options: SecureContextOptions): SecureContext {
   try {
     const { crl: _, ...others } = options

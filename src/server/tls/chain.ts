@@ -1,9 +1,9 @@
-/** Chains of certificates: who signed whom, and when the first of them ends. */
+/** Helpers for certificate chains: signature checks, chain building and expiry. */
 import type { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { warningFromMs } from '../../platform/expiry.ts'
 
-/** Of the certificate in a chain that ends first. Wall times. */
+/** The expiry of the certificate in a chain that expires first, in wall time. */
 export interface Expiry {
   readonly toMs: number
   readonly warningMs: number
@@ -26,7 +26,7 @@ export function coversHost(certificate: X509Certificate, host: string): boolean 
   return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
 }
 
-/** From `first` towards its root, as far as the candidates lead. Of a CA that was renewed, the later certificate counts. */
+/** Builds the chain from `first` towards its root, as far as the candidates lead. For a renewed CA, the later certificate is used. */
 export function chainOf(first: X509Certificate, candidates: readonly X509Certificate[]): readonly X509Certificate[] {
   const latestFirst = candidates.toSorted((a, b) => b.validToDate.getTime() - a.validToDate.getTime())
   const chain = [first]
@@ -39,7 +39,7 @@ export function chainOf(first: X509Certificate, candidates: readonly X509Certifi
   return chain
 }
 
-/** Where a certificate ends together with its CA, the CA counts: a renewal would not help. */
+/** If a certificate expires together with its CA, the CA is reported, since renewing the certificate would not help. */
 export function expiryOf(chain: readonly X509Certificate[]): Expiry | undefined {
   const toMs = Math.min(...chain.map(({ validToDate }) => validToDate.getTime()))
   const first = chain.findLast(({ validToDate }) => validToDate.getTime() === toMs)

@@ -1,11 +1,10 @@
 /**
- * The names of cipher suites: from Go's, which etcd's flags use, to OpenSSL's.
- *
- * Owns: the table. Suites of TLS 1.3 have one name in both, and are always offered.
+ * Maps cipher suite names from Go's, which etcd's flags use, to OpenSSL's. TLS 1.3 suites have the same name in both, and are always
+ * offered.
  */
 import { TlsError } from './settings.ts'
 
-/** Those of Go that OpenSSL still has. RC4 and 3DES are gone from it. */
+/** The Go suites that OpenSSL still supports. It has dropped RC4 and 3DES. */
 const OPENSSL_NAMES: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_AES_128_CBC_SHA: 'AES128-SHA',
   TLS_RSA_WITH_AES_256_CBC_SHA: 'AES256-SHA',

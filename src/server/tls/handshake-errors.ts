@@ -1,14 +1,12 @@
 /**
- * What the failure of a handshake means, in words that an operator can act by.
- *
- * Owns: the tables from codes and alerts to reasons. "It" is the other side. Leaves to others: when to say them.
+ * Translates TLS error codes and alerts into reasons that an operator can act on. In the messages, "it" is the remote side.
  */
 
 const UNKNOWN_CA = 'its certificate is signed by a CA that is not trusted here'
 const NOT_TLS = 'it does not speak TLS'
-export const TOOK_TOO_LONG = 'the handshake timed out'
+export const HANDSHAKE_TIMED_OUT = 'the handshake timed out'
 
-/** By the code of the error: verdicts on what the other side showed, and what could not be agreed on. */
+/** By error code: failed verification of the remote certificate, and failed negotiation. */
 const BY_CODE: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'its certificate has expired',
   CERT_NOT_YET_VALID: 'its certificate is not valid yet',
@@ -25,7 +23,7 @@ const BY_CODE: Readonly<Record<string, string>> = {
   ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: 'it presented no client certificate, and one is required',
   ERR_SSL_UNSUPPORTED_PROTOCOL: 'it is too old for TLS 1.2',
   ERR_SSL_WRONG_VERSION_NUMBER: NOT_TLS,
-  ERR_TLS_HANDSHAKE_TIMEOUT: TOOK_TOO_LONG,
+  ERR_TLS_HANDSHAKE_TIMEOUT: HANDSHAKE_TIMED_OUT,
   INVALID_PURPOSE: 'the extended key usage of its certificate does not allow this use (clientAuth, serverAuth)',
   SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_CA,
   UNABLE_TO_GET_CRL: 'there is no revocation list here from the CA of its certificate',
@@ -34,7 +32,7 @@ const BY_CODE: Readonly<Record<string, string>> = {
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_CA,
 }
 
-/** By the alert that the other side sent: what it thought of ours. */
+/** By the alert with which the remote side rejected us. */
 const BY_ALERT: Readonly<Record<string, string>> = {
   'bad certificate': 'it refuses our certificate',
   'certificate expired': 'it says that our certificate has expired',
@@ -47,7 +45,7 @@ const BY_ALERT: Readonly<Record<string, string>> = {
   'unknown ca': 'it does not trust the CA of our certificate',
 }
 
-/** Why the handshake failed; undefined when `error` does not tell of one: the network failed, or somebody hung up. */
+/** Returns why the handshake failed, or undefined if `error` is not a TLS error, such as a network failure or a disconnect. */
 export function reasonOf(error: Error): string | undefined {
   const { code, reason } = error as Error & { readonly code?: unknown; readonly reason?: unknown }
   if (typeof code !== 'string') return undefined
@@ -60,7 +58,7 @@ export function reasonOf(error: Error): string | undefined {
   return (alert === undefined ? undefined : BY_ALERT[alert]) ?? String(reason ?? error.message)
 }
 
-/** The same for a verdict alone, as `TLSSocket.authorizationError` holds it. */
-export function verdictReason(code: string): string {
+/** Returns the reason for a verification error code, as in `TLSSocket.authorizationError`. */
+export function verifyErrorReason(code: string): string {
   return BY_CODE[code] ?? `its certificate is not valid (${code})`
 }

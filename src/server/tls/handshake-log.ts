@@ -1,7 +1,5 @@
 /**
- * Lines about handshakes that failed: strangers cause them, so their number must not matter.
- *
- * Owns: who was named when, how many lines there may be, and counting the rest.
+ * Rate-limits the log lines about failed handshakes, since unauthenticated clients can cause any number of them.
  */
 import type { Log } from '../../platform/logger.ts'
 import { TLS_LIMITS, type TlsLimits, type TlsRole } from './settings.ts'
@@ -12,13 +10,13 @@ export class HandshakeLog {
   readonly #role: TlsRole
   readonly #limits: TlsLimits
   readonly #nowMs: () => number
-  /** Address and reason, of the present stretch of time; at most `linesMax`. */
-  readonly #said = new Set<string>()
-  #sinceMs = Number.NEGATIVE_INFINITY
-  /** Not written since the last line. */
-  #leftOut = 0
+  /** The address and reason of each line in the current window. At most `linesMax`. */
+  readonly #logged = new Set<string>()
+  #windowStartMs = Number.NEGATIVE_INFINITY
+  /** The number of lines suppressed since the last one was written. */
+  #suppressed = 0
 
-  /** @param nowMs a clock that does not go back */
+  /** @param nowMs a monotonic clock */
   constructor(log: Log, role: TlsRole, nowMs: () => number, limits: TlsLimits = TLS_LIMITS) {
     this.#log = log
     this.#role = role
@@ -26,21 +24,21 @@ export class HandshakeLog {
     this.#limits = limits
   }
 
-  /** Says why the connection from `address` was closed, unless that was said just now. */
-  refused(address: string, reason: string): void {
+  /** Logs why the connection from `address` was closed, unless the rate limit suppresses it. */
+  logFailure(address: string, reason: string): void {
     const nowMs = this.#nowMs()
-    if (nowMs - this.#sinceMs >= this.#limits.quietMs) {
-      this.#sinceMs = nowMs
-      this.#said.clear()
+    if (nowMs - this.#windowStartMs >= this.#limits.logWindowMs) {
+      this.#windowStartMs = nowMs
+      this.#logged.clear()
     }
     const key = `${address} ${reason}`
-    if (this.#said.has(key) || this.#said.size >= this.#limits.linesMax) {
-      this.#leftOut += 1
+    if (this.#logged.has(key) || this.#logged.size >= this.#limits.linesMax) {
+      this.#suppressed += 1
       return
     }
-    this.#said.add(key)
-    const fields = { tls: this.#role, address, reason, ...(this.#leftOut > 0 ? { leftOut: this.#leftOut } : {}) }
-    this.#leftOut = 0
+    this.#logged.add(key)
+    const fields = { tls: this.#role, address, reason, ...(this.#suppressed > 0 ? { leftOut: this.#suppressed } : {}) }
+    this.#suppressed = 0
     this.#log.warn(fields, 'closed a connection: its TLS handshake failed')
   }
 }

@@ -1,26 +1,24 @@
 /**
- * TLS of a member: one side towards clients, one between members.
- *
- * Owns: from settings to the two sides, and the warning about an open peer port. Leaves to others: TLS itself (`tls-side.ts`).
+ * Sets up a member's TLS for its two sides, client and peer connections, and warns about an unprotected peer port.
  */
 
 import { join, resolve } from 'node:path'
 import type { Log } from '../../platform/logger.ts'
 import type { Config, ListenEndpoint, TlsConfig } from '../config/config.ts'
-import { openPeerUrls, PROTECT_PEER_PORT } from './protection.ts'
+import { openPeerUrls, PEER_PORT_ADVICE } from './protection.ts'
 import { canServe, isConfigured, TlsError, type TlsRole } from './settings.ts'
 import type { TlsSide } from './tls-side.ts'
 
-/** Undefined where a side is not configured. */
+/** A side that is not configured is undefined. */
 export interface MemberTls {
   readonly client: TlsSide | undefined
   readonly peer: TlsSide | undefined
-  /** Stops looking at the files. */
+  /** Stops polling the certificate files. */
   close(): void
 }
 
 /**
- * Opens both sides. The data directory has to be there: certificates of our own are kept in it.
+ * Opens both sides. The data directory must exist, since self-signed certificates are stored in it.
  *
  * @throws TlsError with one sentence for the user.
  */
@@ -31,10 +29,10 @@ export async function openTls(config: Config, log: Log): Promise<MemberTls> {
     log.warn(
       {},
       `the peer port is open to the network without certificates (${open.join(', ')}): any client that reaches it can act as a member and remove ` +
-        `a stopped one, even if authentication is enabled. ${PROTECT_PEER_PORT}, or let a firewall admit only members and list the URLs in --allow-insecure-urls`,
+        `a stopped one, even if authentication is enabled. ${PEER_PORT_ADVICE}, or let a firewall admit only members and list the URLs in --allow-insecure-urls`,
     )
   }
-  // Metrics are served to clients of another kind, with the same certificates.
+  // The metrics listeners use the client side's certificates.
   const clientUrls = [...config.listenClientUrls, ...config.listenMetricsUrls]
   const client = await openSide('client', config.clientTls, clientUrls, config, log)
   try {
@@ -53,7 +51,10 @@ export async function openTls(config: Config, log: Log): Promise<MemberTls> {
   }
 }
 
-/** Files that no URL of this side needs are not read for clients; other members may still be dialled with theirs. */
+/**
+ * The client files are read only if there is an https listen URL. The peer files are read regardless, since they may be needed to dial
+ * other members.
+ */
 async function openSide(
   role: TlsRole,
   settings: TlsConfig,
@@ -69,14 +70,14 @@ async function openSide(
     )
   }
   if (!isConfigured(settings) || (role === 'client' && secure === undefined)) return undefined
-  // Read from disk only where it is needed: without TLS a start is faster by that.
+  // Imported lazily, which makes a start without TLS faster.
   const { TlsSide } = await import('./tls-side.ts')
   const advertised = role === 'client' ? advertiseClientUrls : initialAdvertisePeerUrls
   return TlsSide.open({
     role,
     settings,
     log,
-    ownFolder: join(resolve(dataDir), 'fixtures', role),
+    selfSignedFolder: join(resolve(dataDir), 'fixtures', role),
     hosts: urls.map(({ host }) => host),
     advertised: advertised.filter(({ protocol }) => protocol === 'https').map(({ host }) => host),
   })

@@ -1,4 +1,4 @@
-/** `peers.json` of a member's folder: certificates that verify, and still must not open the peer port. */
+/** Applies `peers.json` in a member's folder, which rejects some otherwise valid certificates on the peer port. */
 import { X509Certificate } from 'node:crypto'
 import type { PeerRules } from '../config/member-folder.ts'
 import { isSignedBy } from './chain.ts'
@@ -7,7 +7,7 @@ import { isSignedBy } from './chain.ts'
 export type PeerCheck = (certificate: X509Certificate) => string | undefined
 
 /**
- * It goes by names and times, where a CRL would need the serial number of every certificate that a member ever had.
+ * Revokes by name and time, because a CRL would need the serial number of every certificate that a member ever had.
  *
  * @throws Error if the rules are malformed.
  */

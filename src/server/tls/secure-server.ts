@@ -1,7 +1,5 @@
 /**
- * An HTTP server behind TLS: handshakes in bounds, their failures explained, certificates swapped under it.
- *
- * Owns: what lies between an accepted socket and a connection that speaks HTTP. Leaves to others: HTTP, and who may ask for what.
+ * An HTTPS server that limits concurrent handshakes, logs why they fail, and picks up new certificates while it runs.
  */
 
 import { Server, type ServerOptions } from 'node:https'
@@ -11,11 +9,11 @@ import type { Log } from '../../platform/logger.ts'
 import type { TlsConfig } from '../config/config.ts'
 import { whyNotAllowed } from './allowed.ts'
 import type { CertificateFiles } from './certificate-files.ts'
-import { untilFirstByte, untilFirstMessage } from './client-hello.ts'
-import { reasonOf, TOOK_TOO_LONG, verdictReason } from './handshake-errors.ts'
-import { type ClientLoad, HandshakeLine } from './handshake-line.ts'
+import { detectTls, waitForClientHello } from './client-hello.ts'
+import { HANDSHAKE_TIMED_OUT, reasonOf, verifyErrorReason } from './handshake-errors.ts'
 import { HandshakeLog } from './handshake-log.ts'
-import { demandsCertificate, type TlsLimits, type TlsRole } from './settings.ts'
+import { type ClientLoad, HandshakeQueue } from './handshake-queue.ts'
+import { requiresCertificate, type TlsLimits, type TlsRole } from './settings.ts'
 
 export interface SecureServerOptions {
   readonly role: TlsRole
@@ -23,9 +21,9 @@ export interface SecureServerOptions {
   readonly files: CertificateFiles
   readonly log: Log
   readonly limits: TlsLimits
-  /** What `node:http` is told. */
+  /** The options for `node:http`. */
   readonly http: ServerOptions
-  /** Whether clients that do not begin with TLS are served as well, by the same rules of HTTP. */
+  /** Whether plain HTTP is served on the same port too. */
   readonly alsoPlain?: boolean
   readonly load?: ClientLoad | undefined
 }
@@ -36,14 +34,14 @@ export class SecureServer extends Server {
   readonly #files: CertificateFiles
   readonly #limits: TlsLimits
   readonly #log: HandshakeLog
-  /** Handshakes under way, oldest first, by the address and port of the other side. */
+  /** The handshakes in progress, oldest first, keyed by remote address and port. */
   readonly #pending = new Map<string, Socket>()
-  /** Connections that have not shown yet what they speak. */
-  readonly #silent = new Set<Socket>()
-  /** The library is given a connection only when the first message of its client is there, so that beginning is the work. */
-  readonly #line: HandshakeLine
-  /** What the library does with a connection. */
-  readonly #begin: readonly ((socket: Socket) => void)[]
+  /** Connections that have not sent their first byte, so their protocol is not known yet. */
+  readonly #undetected = new Set<Socket>()
+  /** Node.js gets a connection only once its ClientHello has arrived, so the expensive step happens when it leaves the queue. */
+  readonly #queue: HandshakeQueue
+  /** Node.js's own `connection` listeners, which start the handshake. */
+  readonly #nodeConnectionListeners: readonly ((socket: Socket) => void)[]
 
   constructor(
     { role, settings, files, log, limits, http, alsoPlain = false, load }: SecureServerOptions,
@@ -55,61 +53,65 @@ export class SecureServer extends Server {
         ...files.material.options,
         // Node.js would copy a list of protocols for each connection, and that copy would keep a block of 64 KiB alive.
         ALPNCallback: ({ protocols }) => protocols.find((protocol) => protocol === 'http/1.1'),
-        requestCert: demandsCertificate(settings),
-        rejectUnauthorized: demandsCertificate(settings),
+        requestCert: requiresCertificate(settings),
+        rejectUnauthorized: requiresCertificate(settings),
         handshakeTimeout: limits.handshakeMsMax,
       },
       listener,
     )
     this.#settings = settings
-    this.#line = new HandshakeLine(load)
+    this.#queue = new HandshakeQueue(load)
     this.#files = files
     this.#limits = limits
     this.#log = new HandshakeLog(log, role, () => performance.now(), limits)
-    this.#begin = this.listeners('connection') as ((socket: Socket) => void)[]
+    this.#nodeConnectionListeners = this.listeners('connection') as ((socket: Socket) => void)[]
     this.removeAllListeners('connection')
     this.on('connection', (socket: Socket) => {
-      this.#line.accepted()
-      if (alsoPlain) this.#acceptEither(socket)
+      this.#queue.onAccepted()
+      if (alsoPlain) this.#acceptTlsOrPlain(socket)
       else this.#accept(socket)
     })
     this.prependListener('secureConnection', (socket: Socket) => {
-      // Plain connections come by here as well, and those that were let in before and have a new reader in front of them.
-      if (socket instanceof TLSSocket) this.#end(socket)
+      // This event is also emitted for plain connections, and for established connections that are handed back behind a new stream.
+      if (socket instanceof TLSSocket) this.#onHandshakeComplete(socket)
     })
-    // The library takes a failed handshake for a client that speaks HTTP badly, and has it answered and logged as such.
+    // Node.js's default listener treats a failed handshake as a malformed HTTP request, which would be responded to and logged as such.
     this.removeAllListeners('tlsClientError')
-    this.on('tlsClientError', (error, socket) => this.#failed(error, socket))
-    const forget = files.onChange(() => this.setSecureContext(files.material.options))
-    this.on('close', forget)
+    this.on('tlsClientError', (error, socket) => this.#onHandshakeFailed(error, socket))
+    const unsubscribe = files.onChange(() => this.setSecureContext(files.material.options))
+    this.on('close', unsubscribe)
   }
 
-  /** Also ends the handshakes that are under way, and silent connections: nothing will be asked on them any more. */
+  /** Also closes connections that are still in their handshake or have sent nothing, since they will never carry a request. */
   override close(done?: (error?: Error) => void): this {
-    for (const socket of [...this.#pending.values(), ...this.#silent]) socket.destroy()
+    for (const socket of [...this.#pending.values(), ...this.#undetected]) socket.destroy()
     return super.close(done)
   }
 
-  /** Nobody knows what a silent client will speak, so it may be silent as long as one of HTTP may. */
-  #acceptEither(socket: Socket): void {
-    const tooLong = setTimeout(() => {
-      this.emit('clientError', Object.assign(new Error(TOOK_TOO_LONG), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), socket)
+  /** The protocol is unknown until the first byte, so the HTTP header timeout applies. */
+  #acceptTlsOrPlain(socket: Socket): void {
+    const timeout = setTimeout(() => {
+      this.emit(
+        'clientError',
+        Object.assign(new Error(HANDSHAKE_TIMED_OUT), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }),
+        socket,
+      )
     }, this.headersTimeout).unref()
-    const forget = (): void => {
-      clearTimeout(tooLong)
-      this.#silent.delete(socket)
+    const stopTracking = (): void => {
+      clearTimeout(timeout)
+      this.#undetected.delete(socket)
     }
     const hangUp = (): void => void socket.destroy()
-    this.#silent.add(socket)
-    socket.on('close', forget)
+    this.#undetected.add(socket)
+    socket.on('close', stopTracking)
     socket.on('error', ignore)
     socket.on('end', hangUp)
-    untilFirstByte(socket, (isTls) => {
-      forget()
-      socket.off('close', forget)
+    detectTls(socket, (isTls) => {
+      stopTracking()
+      socket.off('close', stopTracking)
       socket.off('error', ignore)
       socket.off('end', hangUp)
-      // What is let in past the handshake speaks HTTP, whether or not there was one.
+      // `secureConnection` hands a socket to the HTTP parser, whether or not there was a handshake.
       if (isTls) this.#accept(socket)
       else this.emit('secureConnection', socket)
     })
@@ -119,57 +121,57 @@ export class SecureServer extends Server {
     const key = addressOf(socket)
     if (this.#pending.size >= this.#limits.handshakesMax) this.#closeOldest()
     this.#pending.set(key, socket)
-    const tooLong = setTimeout(() => {
-      this.#log.refused(socket.remoteAddress ?? 'unknown', TOOK_TOO_LONG)
+    const timeout = setTimeout(() => {
+      this.#log.logFailure(socket.remoteAddress ?? 'unknown', HANDSHAKE_TIMED_OUT)
       socket.destroy()
     }, this.#limits.handshakeMsMax).unref()
     socket.on('close', () => {
-      clearTimeout(tooLong)
+      clearTimeout(timeout)
       if (this.#pending.get(key) === socket) this.#pending.delete(key)
     })
-    // Until the library has it, this socket's errors are nobody else's; what is to be done about them is done when it closes.
+    // Until Node.js's TLS layer takes over, this socket has no other error listener. Cleanup happens on `close`.
     socket.on('error', () => {})
     const hangUp = (): void => void socket.destroy()
     socket.on('end', hangUp)
-    untilFirstMessage(socket, (putBack) => {
-      const leave = this.#line.add(() => {
+    waitForClientHello(socket, (putBack) => {
+      const dequeue = this.#queue.add(() => {
         if (socket.destroyed) return
-        clearTimeout(tooLong)
-        socket.off('end', hangUp).off('close', leave)
+        clearTimeout(timeout)
+        socket.off('end', hangUp).off('close', dequeue)
         putBack()
-        for (const begin of this.#begin) begin.call(this, socket)
+        for (const nodeListener of this.#nodeConnectionListeners) nodeListener.call(this, socket)
       })
-      socket.on('close', leave)
+      socket.on('close', dequeue)
     })
   }
 
-  /** Handshakes take milliseconds, so the oldest are of those who never meant to end them. */
+  /** Handshakes take milliseconds, so the oldest belongs to a client that does not intend to finish. */
   #closeOldest(): void {
     for (const [key, socket] of this.#pending) {
       this.#pending.delete(key)
-      this.#log.refused(socket.remoteAddress ?? 'unknown', `${this.#limits.handshakesMax} handshakes are under way`)
+      this.#log.logFailure(socket.remoteAddress ?? 'unknown', `${this.#limits.handshakesMax} handshakes are under way`)
       socket.destroy()
       return
     }
   }
 
-  #end(socket: TLSSocket): void {
+  #onHandshakeComplete(socket: TLSSocket): void {
     this.#pending.delete(addressOf(socket))
-    if (!demandsCertificate(this.#settings)) return
-    const revoked = this.#files.material.revocations?.verdict(socket.getPeerCertificate(true), Date.now())
+    if (!requiresCertificate(this.#settings)) return
+    const revoked = this.#files.material.revocations?.check(socket.getPeerCertificate(true), Date.now())
     const notAllowed = whyNotAllowed(this.#settings, socket.getPeerCertificate(), this.#files.material.peerCheck)
     if (revoked === undefined && notAllowed === undefined) return
-    const reason = revoked === undefined ? `its certificate is not allowed: ${notAllowed}` : verdictReason(revoked)
-    this.#log.refused(socket.remoteAddress ?? 'unknown', reason)
+    const reason = revoked === undefined ? `its certificate is not allowed: ${notAllowed}` : verifyErrorReason(revoked)
+    this.#log.logFailure(socket.remoteAddress ?? 'unknown', reason)
     socket.destroy()
   }
 
-  /** Plain HTTP and garbage are closed without a word, as etcd does; alerts, where TLS has one, were sent by the library. */
-  #failed(error: Error, socket: TLSSocket): void {
-    const verdict = socket.authorizationError as unknown
-    const reason = typeof verdict === 'string' ? verdictReason(verdict) : reasonOf(error)
-    // Who hangs up before the end says nothing: port scans and health checks do that all day.
-    if (reason !== undefined) this.#log.refused(remoteOf(socket), reason)
+  /** Plain HTTP and garbage are closed without a response, as in etcd. Node.js has already sent any TLS alert. */
+  #onHandshakeFailed(error: Error, socket: TLSSocket): void {
+    const verifyError = socket.authorizationError as unknown
+    const reason = typeof verifyError === 'string' ? verifyErrorReason(verifyError) : reasonOf(error)
+    // A disconnect during the handshake is not logged, since port scans and health checks do that constantly.
+    if (reason !== undefined) this.#log.logFailure(remoteOf(socket), reason)
     socket.destroy()
   }
 }
@@ -182,8 +184,8 @@ function addressOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`
 }
 
-/** A socket that the library has closed has forgotten where it came from; the one under it has not. */
+/** A TLS socket that Node.js has closed no longer has its remote address, but the underlying socket does. */
 function remoteOf(socket: TLSSocket): string {
-  const { _parent: under } = socket as TLSSocket & { readonly _parent?: Socket }
-  return socket.remoteAddress ?? under?.remoteAddress ?? 'unknown'
+  const { _parent: rawSocket } = socket as TLSSocket & { readonly _parent?: Socket }
+  return socket.remoteAddress ?? rawSocket?.remoteAddress ?? 'unknown'
 }

@@ -1,8 +1,8 @@
 /**
- * Certificates of our own making, for `--auto-tls` and `--peer-auto-tls`.
+ * Generates self-signed certificates for `--auto-tls` and `--peer-auto-tls`.
  *
- * Owns: what such a certificate says, its two files and their modes. As in etcd: ECDSA P-521, O=etcd,
- * 365 days, the hosts of the listen URLs, `cert.pem` (0644) and `key.pem` (0600), used again when they are there.
+ * As in etcd, they use ECDSA P-521 and O=etcd, are valid for 365 days, and cover the hosts of the listen URLs. The files are `cert.pem`
+ * (0644) and `key.pem` (0600), and are reused if they exist.
  */
 
 import { X509Certificate } from 'node:crypto'
@@ -22,13 +22,17 @@ export interface PairFiles {
 }
 
 /**
- * The pair in `folder`, which is made with mode 0700 when it is missing. A pair that is intact and has not expired is left as
- * it is; otherwise a new one takes its place.
+ * Returns the pair in `folder`, which is created with mode 0700 if necessary. A new pair is generated unless a complete, unexpired one
+ * exists.
  *
- * @param hosts addresses and names for which it shall be good
+ * @param hosts the addresses and names that the certificate covers
  * @param nowMs wall clock
  */
-export async function ownPair(folder: string, hosts: readonly string[], nowMs: number): Promise<PairFiles> {
+export async function ensureSelfSignedPair(
+  folder: string,
+  hosts: readonly string[],
+  nowMs: number,
+): Promise<PairFiles> {
   const files: PairFiles = { certFile: join(folder, 'cert.pem'), keyFile: join(folder, 'key.pem') }
   if (await isUsable(files, nowMs)) return files
   await mkdir(folder, { recursive: true, mode: 0o700 })
@@ -39,13 +43,13 @@ export async function ownPair(folder: string, hosts: readonly string[], nowMs: n
     toMs: nowMs + VALID_DAYS * DAY_MS,
     leaf: { purposes: ['server', 'client'], hosts: withLocalhost(hosts) },
   })
-  // The key first: a certificate without its key would be taken for a pair that somebody has damaged.
+  // Write the key first. A certificate without its key would be mistaken for a damaged pair.
   await replaceFile(files.keyFile, key, { isInternal: true })
   await replaceFile(files.certFile, cert, { mode: 0o644 })
   return files
 }
 
-/** Damaged files are left to those who read them: what is wrong with them is for the operator to hear. */
+/** Damaged files count as usable, so that they are not overwritten and the operator gets the error when they are loaded. */
 async function isUsable({ certFile, keyFile }: PairFiles, nowMs: number): Promise<boolean> {
   try {
     await access(keyFile)
@@ -55,7 +59,7 @@ async function isUsable({ certFile, keyFile }: PairFiles, nowMs: number): Promis
   }
 }
 
-/** Who listens on the loopback is also reached as `localhost`, which the listen URLs no longer say. */
+/** Adds `localhost` for a loopback address, since the listen URLs no longer contain that name. */
 function withLocalhost(hosts: readonly string[]): readonly string[] {
   return [...new Set([...hosts, ...(hosts.some((host) => LOOPBACK.test(host)) ? ['localhost'] : [])])]
 }

@@ -1,51 +1,48 @@
 /**
- * What the settings of one side come to, and what TLS says when they cannot be had: limits, the error.
- *
- * Owns: the names of the flags behind settings, and which of them exclude each other. Leaves to others: the shape of the settings
- * (`config/`), reading the files (`certificates.ts`).
+ * The TLS limits and error class, and predicates and checks on the TLS settings of one side (client or peer).
  */
 import { CodedError } from '../../platform/coded-error.ts'
 import type { TlsConfig } from '../config/config.ts'
 
-/** Which connections: those of clients, or those between members. */
+/** Client connections, or connections between members. */
 export type TlsRole = 'client' | 'peer'
 
-/** Every bound of this folder. */
+/** All limits of the TLS code. */
 export interface TlsLimits {
-  /** Between looks at the files, milliseconds. */
-  readonly lookMs: number
-  /** Bytes of one file; a longer one is refused unread. */
+  /** How often the certificate files are checked. */
+  readonly pollIntervalMs: number
+  /** A larger file is rejected without being read. */
   readonly fileBytesMax: number
-  /**
-   * From the opening of a connection to the end of its client's first message, and from there to the end of the handshake,
-   * milliseconds. Later: the connection closes.
-   */
+  /** The timeout from the opening of a connection to the end of the ClientHello, and again from there to the end of the handshake. */
   readonly handshakeMsMax: number
-  /** Handshakes under way on one listener. One more: the oldest of them is closed. */
+  /** The maximum number of concurrent handshakes on one listener. Beyond it, the oldest is closed. */
   readonly handshakesMax: number
-  /** Lines about failed handshakes in `quietMs`, over all addresses; those left out are counted in the next line. */
+  /**
+   * The maximum number of log lines about failed handshakes in `logWindowMs`, for all addresses together. The next line reports how many
+   * were suppressed.
+   */
   readonly linesMax: number
-  /** The same reason from the same address is worth one line in this time, milliseconds. */
-  readonly quietMs: number
+  /** The same reason from the same address is logged only once in this window. */
+  readonly logWindowMs: number
 }
 
 export const TLS_LIMITS: TlsLimits = {
-  lookMs: 1_000,
+  pollIntervalMs: 1_000,
   fileBytesMax: 16 * 1024 * 1024,
   handshakeMsMax: 10_000,
   handshakesMax: 1_024,
   linesMax: 20,
-  quietMs: 10_000,
+  logWindowMs: 10_000,
 }
 
 /** Codes are API, the wording is not. Explained in docs/errors.md. */
 export type TlsErrorCode =
-  /** A file cannot be read, or does not hold what it should, or two files do not belong together. */
+  /** A file cannot be read or has the wrong contents, or two files do not belong together. */
   | 'MUSTER_TLS_FILE'
-  /** The settings exclude each other or name what does not exist. */
+  /** The settings contradict each other, or name something that does not exist. */
   | 'MUSTER_TLS_SETTINGS'
 
-/** A condition of TLS; the message is one sentence that names the file and the reason. */
+/** A TLS setup error. The message is one sentence that names the file and the reason. */
 export class TlsError extends CodedError<TlsErrorCode> {
   override readonly name = 'TlsError'
 }
@@ -56,26 +53,26 @@ export function flagOf(role: TlsRole, setting: 'cert-file' | 'key-file' | 'trust
   return setting === 'crl-file' ? '--client-crl-file' : `--${setting}`
 }
 
-/** Whether a certificate of our own making is shown: a given one goes first, as in etcd. */
-export function usesOwnCertificate(settings: TlsConfig): boolean {
+/** Whether a self-signed certificate is generated. A configured certificate takes precedence, as in etcd. */
+export function usesSelfSigned(settings: TlsConfig): boolean {
   return settings.auto && settings.certFile === ''
 }
 
-/** Whether https URLs can be listened at. */
+/** Whether the settings suffice to listen on https URLs. */
 export function canServe(settings: TlsConfig): boolean {
-  return usesOwnCertificate(settings) || (settings.certFile !== '' && settings.keyFile !== '')
+  return usesSelfSigned(settings) || (settings.certFile !== '' && settings.keyFile !== '')
 }
 
-/** Whether there is anything to set up: without, https URLs cannot be listened at, and are dialled with the defaults. */
+/** Whether there is any TLS to set up. If not, https URLs cannot be listened on, and are dialled with the defaults. */
 export function isConfigured(settings: TlsConfig): boolean {
-  return usesOwnCertificate(settings) || settings.certFile !== '' || settings.trustedCaFile !== ''
+  return usesSelfSigned(settings) || settings.certFile !== '' || settings.trustedCaFile !== ''
 }
 
 /**
- * Whether whoever connects has to show a certificate. `trustedCaFile` alone asks for that too, as in etcd 3.4 and unlike
- * 2.3: of the two readings of one command line, the one that lets nobody in by mistake.
+ * Whether a connecting client must present a certificate. `trustedCaFile` alone implies that, as in etcd 3.4 and unlike 2.3, because the
+ * stricter reading cannot let a client in by mistake.
  */
-export function demandsCertificate(settings: TlsConfig): boolean {
+export function requiresCertificate(settings: TlsConfig): boolean {
   const { clientCertAuth, trustedCaFile, allowedCn, allowedHostname } = settings
   return clientCertAuth || trustedCaFile !== '' || allowedCn !== '' || allowedHostname !== ''
 }
@@ -89,7 +86,7 @@ export function checkSettings(role: TlsRole, settings: TlsConfig): void {
       `--${role}-cert-allowed-cn and --${role}-cert-allowed-hostname exclude each other (cn="${allowedCn}", hostname="${allowedHostname}")`,
     )
   }
-  if (role === 'peer' && usesOwnCertificate(settings) && demandsCertificate(settings)) {
+  if (role === 'peer' && usesSelfSigned(settings) && requiresCertificate(settings)) {
     throw new TlsError(
       'MUSTER_TLS_SETTINGS',
       '--peer-auto-tls and the checking of peer certificates exclude each other: no CA signs self-signed certificates',

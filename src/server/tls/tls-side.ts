@@ -1,8 +1,6 @@
 /**
- * TLS of one side of a member: what its listeners and diallers are given.
- *
- * Owns: putting the parts of this folder together, and the certificates of our own. Leaves to others: where to listen and
- * whom to dial.
+ * TLS for one side of a member, either its client or its peer connections. It creates the servers for listening, and the options for
+ * dialling.
  */
 
 import type { RequestListener } from 'node:http'
@@ -14,25 +12,18 @@ import type { TlsConfig } from '../config/config.ts'
 import { whyNotAllowed } from './allowed.ts'
 import { CertificateFiles } from './certificate-files.ts'
 import { type Expiry, expiryOf, isAmong } from './chain.ts'
-import { reasonOf, verdictReason } from './handshake-errors.ts'
-import type { ClientLoad } from './handshake-line.ts'
+import { reasonOf, verifyErrorReason } from './handshake-errors.ts'
+import type { ClientLoad } from './handshake-queue.ts'
 import { SecureServer } from './secure-server.ts'
-import {
-  checkSettings,
-  isConfigured,
-  TLS_LIMITS,
-  type TlsLimits,
-  type TlsRole,
-  usesOwnCertificate,
-} from './settings.ts'
+import { checkSettings, isConfigured, TLS_LIMITS, type TlsLimits, type TlsRole, usesSelfSigned } from './settings.ts'
 
 export interface TlsSideOptions {
   readonly role: TlsRole
   readonly settings: TlsConfig
   readonly log: Log
-  /** Where a pair of our own making is kept; made when it is needed. */
-  readonly ownFolder: string
-  /** Hosts of the listen URLs: those for which a pair of our own is good. */
+  /** The directory for a self-signed pair. It is created when needed. */
+  readonly selfSignedFolder: string
+  /** The hosts of the listen URLs, which a self-signed certificate covers. */
   readonly hosts: readonly string[]
   /** Hosts of the https URLs that the member advertises. */
   readonly advertised?: readonly string[]
@@ -41,19 +32,19 @@ export interface TlsSideOptions {
   readonly nowMs?: () => number
 }
 
-/** What `tls.connect` is told beyond where to connect. */
+/** The TLS options for `tls.connect`. */
 export type SecureConnectOptions = Pick<
   ConnectionOptions,
   'secureContext' | 'rejectUnauthorized' | 'checkServerIdentity'
 >
 
-/** One side of a member; its certificates are read again when their files change. */
+/** TLS for client or peer connections. The certificates are reloaded when their files change. */
 export class TlsSide {
   readonly #options: TlsSideOptions
   readonly #settings: TlsConfig
   readonly #limits: TlsLimits
   readonly #files: CertificateFiles
-  #connect: SecureConnectOptions | undefined
+  #connectOptions: SecureConnectOptions | undefined
 
   private constructor(options: TlsSideOptions, settings: TlsConfig, files: CertificateFiles) {
     this.#options = options
@@ -61,36 +52,37 @@ export class TlsSide {
     this.#limits = { ...TLS_LIMITS, ...options.limits }
     this.#files = files
     files.onChange(() => {
-      this.#connect = undefined
+      this.#connectOptions = undefined
     })
   }
 
   /**
-   * Reads the files of this side, or makes its own; undefined when no TLS is configured.
+   * Reads the files of this side, or generates a self-signed pair. Returns undefined if no TLS is configured.
    *
    * @throws TlsError with one sentence for the user, naming the file and the reason.
    */
   static async open(options: TlsSideOptions): Promise<TlsSide | undefined> {
-    const { role, settings: given, log, ownFolder, hosts, advertised } = options
+    const { role, settings: given, log, selfSignedFolder, hosts, advertised } = options
     const nowMs = options.nowMs ?? Date.now
     checkSettings(role, given)
     if (!isConfigured(given)) return undefined
-    if (!usesOwnCertificate(given)) {
+    if (!usesSelfSigned(given)) {
       return new TlsSide(options, given, await CertificateFiles.open({ role, settings: given, log, nowMs, advertised }))
     }
-    // Half of what this folder costs to load is the library behind it.
-    const { ownPair } = await import('./self-signed.ts')
-    const settings = { ...given, ...(await ownPair(ownFolder, hosts, nowMs())) }
+    // Imported lazily, since its ASN.1 library accounts for half of the load time of the TLS code.
+    const { ensureSelfSignedPair } = await import('./self-signed.ts')
+    const settings = { ...given, ...(await ensureSelfSignedPair(selfSignedFolder, hosts, nowMs())) }
     const renew = async (): Promise<void> => {
-      if ((files.material.leaf?.validToDate.getTime() ?? 0) <= nowMs()) await ownPair(ownFolder, hosts, nowMs())
+      if ((files.material.leaf?.validToDate.getTime() ?? 0) <= nowMs())
+        await ensureSelfSignedPair(selfSignedFolder, hosts, nowMs())
     }
     const files = await CertificateFiles.open({ role, settings, log, nowMs, renew })
     return new TlsSide(options, settings, files)
   }
 
-  /** Undefined without a certificate, and for one that is renewed by itself. */
+  /** Undefined without a certificate, and for a self-signed one, which is renewed automatically. */
   get expiry(): Expiry | undefined {
-    return usesOwnCertificate(this.#options.settings) ? undefined : expiryOf(this.#files.material.chain)
+    return usesSelfSigned(this.#options.settings) ? undefined : expiryOf(this.#files.material.chain)
   }
 
   hasCertificateFor(name: string): boolean {
@@ -98,11 +90,14 @@ export class TlsSide {
     return /^\w[\w.-]*$/.test(name) && this.#files.material.leaf?.checkHost(name) !== undefined
   }
 
-  get trouble(): string | undefined {
-    return this.#files.trouble
+  get problem(): string | undefined {
+    return this.#files.problem
   }
 
-  /** `muster init --replace-ca` takes its next step only when all members have loaded the last one. */
+  /**
+   * The CAs loaded from the member's folder. `muster init --replace-ca` takes its next step only when all members have loaded the files of
+   * the previous one.
+   */
   get folderCas(): readonly { readonly sha256: string; readonly isInUse: boolean }[] {
     const { anchors, chain } = this.#files.material
     if (this.#settings.folder === undefined) return []
@@ -110,7 +105,7 @@ export class TlsSide {
   }
 
   /**
-   * Makes the server behind an https URL; it is told what `node:http` would be told. Certificates change under it.
+   * Creates the server for an https URL, with the options of `node:http`. It picks up changed certificates.
    * @param alsoPlain An http URL has the same address.
    */
   readonly createServer = (
@@ -125,12 +120,12 @@ export class TlsSide {
   }
 
   /**
-   * Options of `tls.connect` for the next connection, with the certificates of this moment: our own is shown, and the other
-   * side's is checked. Certificates that members make themselves cannot be checked.
+   * Returns the options of `tls.connect` for the next connection, with the current certificates. Ours is presented, and the remote one is
+   * verified, except with auto TLS, whose self-signed certificates cannot be.
    */
   connectOptions(): SecureConnectOptions {
-    this.#connect ??= this.#makeConnectOptions()
-    return this.#connect
+    this.#connectOptions ??= this.#makeConnectOptions()
+    return this.#connectOptions
   }
 
   /** Why a connection made with `connectOptions` failed, when TLS is the reason. */
@@ -138,21 +133,21 @@ export class TlsSide {
     return reasonOf(error)
   }
 
-  /** Looks at the files now, and not only within the second. */
-  look(): Promise<void> {
-    return this.#files.look()
+  /** Checks the files now, without waiting for the next poll. */
+  checkNow(): Promise<void> {
+    return this.#files.checkNow()
   }
 
-  /** Stops looking at the files. Servers live on. */
+  /** Stops polling the files. Servers keep running. */
   close(): void {
     this.#files.close()
   }
 
   #makeConnectOptions(): SecureConnectOptions {
     const { context, options, revocations, peerCheck } = this.#files.material
-    // Towards clients nobody needs the long list, so it is not in there.
+    // The client side's context omits the long list of system CAs, so add it for dialling.
     const secureContext = options.ca === undefined ? createSecureContext({ ...options, ca: [...systemCas()] }) : context
-    if (usesOwnCertificate(this.#options.settings)) return { secureContext, rejectUnauthorized: false }
+    if (usesSelfSigned(this.#options.settings)) return { secureContext, rejectUnauthorized: false }
     const settings = this.#settings
     if (
       settings.allowedCn === '' &&
@@ -166,16 +161,16 @@ export class TlsSide {
       secureContext,
       checkServerIdentity: (host, certificate) =>
         checkServerIdentity(host, certificate) ??
-        notAllowed(whyNotAllowed(settings, certificate, peerCheck)) ??
-        notHolding(revocations?.verdict(certificate, Date.now())),
+        notAllowedError(whyNotAllowed(settings, certificate, peerCheck)) ??
+        revocationError(revocations?.check(certificate, Date.now())),
     }
   }
 }
 
-function notHolding(code: string | undefined): Error | undefined {
-  return code === undefined ? undefined : Object.assign(new Error(verdictReason(code)), { code })
+function revocationError(code: string | undefined): Error | undefined {
+  return code === undefined ? undefined : Object.assign(new Error(verifyErrorReason(code)), { code })
 }
 
-function notAllowed(reason: string | undefined): Error | undefined {
+function notAllowedError(reason: string | undefined): Error | undefined {
   return reason === undefined ? undefined : Object.assign(new Error(reason), { code: 'CERT_NOT_ALLOWED' })
 }

@@ -51,10 +51,10 @@ async function startProxy(): Promise<Target> {
     dialMsMax: 10_000,
     writeMsMax: 10_000,
     readMsMax: 0,
-    answerMsMax: 10_000,
+    responseMsMax: 10_000,
     probeMs: 10_000,
     list: async () => ({ members: [{ peerURLs: [], clientURLs: [`http://127.0.0.1:${port}`] }] }),
-    remember: () => {},
+    saveCluster: () => {},
     log: SILENT,
   })
   onTestFinished(() => proxy.close(0))

@@ -1,7 +1,7 @@
 /** First members by the SRV records of a domain, from a fake resolver and from a name server on loopback. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { resolveInitialCluster, resolvePeers } from '../../../src/server/bootstrap/initial-cluster.ts'
-import { type Resolver, srvCluster, srvPeers } from '../../../src/server/bootstrap/srv.ts'
+import { lookUpSrvCluster, lookUpSrvPeers, type Resolver } from '../../../src/server/bootstrap/srv.ts'
 import { systemResolver } from '../../../src/server/bootstrap/system-resolver.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
 import { parseEndpoint } from '../../../src/server/config/urls.ts'
@@ -39,7 +39,7 @@ const HOSTS: Zone = {
 describe('the members that SRV records name', () => {
   test('the one at an address and port of ours is this member, the others are numbered', async () => {
     const zone = { ...HOSTS, [PLAIN]: [['a.example.com', 2380] as const, ['b.example.com', 2380] as const] }
-    const cluster = await srvCluster(options(zone), 'two', [parseEndpoint('http://10.0.0.2:2380')])
+    const cluster = await lookUpSrvCluster(options(zone), 'two', [parseEndpoint('http://10.0.0.2:2380')])
     expect(cluster.map(({ name, peerUrls }) => [name, peerUrls.map(({ href }) => href)])).toEqual([
       ['0', ['http://a.example.com:2380']],
       ['two', ['http://b.example.com:2380']],
@@ -48,15 +48,15 @@ describe('the members that SRV records name', () => {
 
   test('both services count, and one of them is enough', async () => {
     const both = { ...HOSTS, [SECURE]: [['a.example.com', 1] as const], [PLAIN]: [['b.example.com', 2] as const] }
-    const hrefs = async (zone: Zone) => (await srvPeers(options(zone))).map(({ href }) => href)
+    const hrefs = async (zone: Zone) => (await lookUpSrvPeers(options(zone))).map(({ href }) => href)
     expect(await hrefs(both)).toEqual(['https://a.example.com:1', 'http://b.example.com:2'])
     expect(await hrefs({ [SECURE]: both[SECURE] })).toEqual(['https://a.example.com:1'])
   })
 
   test('a suffix is appended to the names of the services', async () => {
     const zone = { '_etcd-server-blue._tcp.example.com': [['a.example.com', 2380] as const] }
-    expect(await srvPeers(options(zone, 'blue'))).toHaveLength(1)
-    await expect(srvPeers(options(zone))).rejects.toMatchObject({ code: 'MUSTER_DISCOVERY_SRV' })
+    expect(await lookUpSrvPeers(options(zone, 'blue'))).toHaveLength(1)
+    await expect(lookUpSrvPeers(options(zone))).rejects.toMatchObject({ code: 'MUSTER_DISCOVERY_SRV' })
   })
 
   test.each([
@@ -65,7 +65,7 @@ describe('the members that SRV records name', () => {
     ['another machine', 'http://10.0.0.3:2380'],
   ])('%s is not this member', async (_, advertised) => {
     const zone = { ...HOSTS, '10.0.0.3': ['10.0.0.3'], [PLAIN]: [['b.example.com', 2380] as const] }
-    await expect(srvCluster(options(zone), 'two', [parseEndpoint(advertised)])).rejects.toMatchObject({
+    await expect(lookUpSrvCluster(options(zone), 'two', [parseEndpoint(advertised)])).rejects.toMatchObject({
       code: 'MUSTER_DISCOVERY_SRV',
       message: 'cannot find local etcd member "two" in SRV records',
     })
@@ -73,18 +73,18 @@ describe('the members that SRV records name', () => {
 
   test('a name that cannot be resolved is somebody else, and a name equal to ours is us all the same', async () => {
     const zone = { [PLAIN]: [['x.example.com', 2380] as const, ['y.example.com', 2380] as const] }
-    const cluster = await srvCluster(options(zone), 'y', [parseEndpoint('http://y.example.com:2380')])
+    const cluster = await lookUpSrvCluster(options(zone), 'y', [parseEndpoint('http://y.example.com:2380')])
     expect(cluster.map(({ name }) => name)).toEqual(['0', 'y'])
   })
 
   test('no records, or too many, are an error that names what was asked', async () => {
-    await expect(srvPeers(options({}))).rejects.toMatchObject({
+    await expect(lookUpSrvPeers(options({}))).rejects.toMatchObject({
       message: expect.stringMatching(
         /^error querying DNS SRV records \(_etcd-server-ssl\._tcp\.example\.com: .*; _etcd-server\._tcp\.example\.com: .*\)$/,
       ),
     })
     const many = Array.from({ length: 101 }, (_, at) => ['a.example.com', at + 1] as const)
-    await expect(srvPeers(options({ [PLAIN]: many }))).rejects.toThrow('there are more than 100 SRV records')
+    await expect(lookUpSrvPeers(options({ [PLAIN]: many }))).rejects.toThrow('there are more than 100 SRV records')
   })
 })
 

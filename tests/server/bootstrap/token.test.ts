@@ -5,8 +5,8 @@ import type { AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { DiscoveryError } from '../../../src/server/bootstrap/errors.ts'
 import { type JoinOptions, joinCluster, observeCluster, type Registrant } from '../../../src/server/bootstrap/token.ts'
-import { Registry } from '../../../src/server/bootstrap/token-registry.ts'
-import type { InitialMember } from '../../../src/server/config/config.ts'
+import { DiscoveryRegistry } from '../../../src/server/bootstrap/token-registry.ts'
+import type { InitialClusterMember } from '../../../src/server/config/config.ts'
 import { freePort } from '../../support/free-port.ts'
 import { type HttpMember, startHttp } from '../../support/http-member.ts'
 
@@ -21,7 +21,7 @@ interface Seen {
 }
 
 function optionsFor(url: string, seen: Seen = { lines: [], waits: [] }): JoinOptions {
-  const registry = new Registry({ url, proxy: '' })
+  const registry = new DiscoveryRegistry({ url, proxy: '' })
   onTestFinished(() => registry.close())
   const note = (fields: object, message: string): void => {
     seen.lines.push(`${message} ${JSON.stringify(fields)}`)
@@ -45,7 +45,7 @@ function registrant(at: number): Registrant {
   return { id: `a${at}`, name: `m${at}`, peerUrls: [`http://10.0.0.${at}:2380`, `http://10.0.0.${at}:7001`] }
 }
 
-function shown(members: readonly InitialMember[]): readonly string[] {
+function shown(members: readonly InitialClusterMember[]): readonly string[] {
   return members.flatMap(({ name, peerUrls }) => peerUrls.map(({ href }) => `${name}=${href}`))
 }
 
@@ -239,7 +239,7 @@ describe('a registry that cannot be reached', () => {
         response.end(await reply.text())
       })
     })
-    const registry = new Registry({ url, proxy: new URL(proxy).host })
+    const registry = new DiscoveryRegistry({ url, proxy: new URL(proxy).host })
     onTestFinished(() => registry.close())
     expect(await registry.view()).toMatchObject({ size: 1, entries: [] })
     expect(asked).toEqual([`${url}/_config/size`, url])

@@ -59,14 +59,14 @@ test('the warning names each incomplete view until ten minutes after its last ti
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const alarms = new Alarms(SILENT)
-  const { incomplete } = new ViewWarning(alarms)
+  const { reportIncomplete } = new ViewWarning(alarms)
   const after = (minutes) => {
     vi.advanceTimersByTime(minutes * 60_000)
     return alarms.list()[0]?.text.match(/DNS|tags/g)
   }
-  incomplete('dns')
-  incomplete('tags')
+  reportIncomplete('dns')
+  reportIncomplete('tags')
   expect(after(6)).toEqual(['DNS', 'tags'])
-  incomplete('dns')
+  reportIncomplete('dns')
   expect([after(6), after(6)]).toEqual([['DNS'], undefined])
 })

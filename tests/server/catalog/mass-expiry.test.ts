@@ -6,7 +6,7 @@ import { makeInstance, renderRecord } from '../../../src/catalog/record.ts'
 import { restoredState } from '../../../src/disk/backup/restore.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { Lease } from '../../../src/server/catalog/lease.ts'
-import { MassExpiry } from '../../../src/server/catalog/mass-expiry.ts'
+import { MassExpiryMonitor } from '../../../src/server/catalog/mass-expiry.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 
 const FIVE = ['a', 'b', 'c', 'd', 'e']
@@ -27,7 +27,7 @@ async function fleet(ids, { holdMs = 100_000, everyS = 10, hasRecords = true } =
     write: (command, done) => done(apply(command)),
   }
   const newWatch = (freshness = { ageMs: 0, wasConfirmed: true }) =>
-    new MassExpiry({ replica, holdMs, log: SILENT, clock: { wallMs: Date.now }, freshness, leasesMax: 1e6 })
+    new MassExpiryMonitor({ replica, holdMs, log: SILENT, clock: { wallMs: Date.now }, freshness, leasesMax: 1e6 })
   const names = (path) => [...(store.tree.find(path)?.children.keys() ?? [])].sort()
   const rig = {
     ...{ apply, set, store, replica, newWatch, watch: newWatch(), renewing: ids, singles: [] },
@@ -51,7 +51,7 @@ async function fleet(ids, { holdMs = 100_000, everyS = 10, hasRecords = true } =
         for (const id of rig.renewing) if ((seconds + 2 * ids.indexOf(id)) % everyS === 0) rig.renew(id)
         if (seconds % 10 === 0) for (const name of rig.singles) set(`/services/${name}/1`, 'h:80')
         apply({ kind: 'expire', term: 1 })
-        await rig.watch.look()
+        await rig.watch.scan()
       }
     },
   }
@@ -307,9 +307,9 @@ test('a large fleet is looked at more seldom, but in time to hold a service with
   }
   const restMs = async () => {
     const watch = rig.newWatch()
-    await watch.look()
+    await watch.scan()
     using timer = vi.spyOn(globalThis, 'setTimeout')
-    watch.begin(AbortSignal.abort())
+    watch.start(AbortSignal.abort())
     return timer.mock.lastCall[1]
   }
   register('many', 10_000, 30)
@@ -322,7 +322,14 @@ test('a service with more instances than may be watched is left out, with a warn
   const rig = await fleet(FIVE)
   const onIncomplete = vi.fn()
   const freshness = { ageMs: 0, wasConfirmed: true }
-  rig.watch = new MassExpiry({ replica: rig.replica, holdMs: 0, log: SILENT, freshness, leasesMax: 4, onIncomplete })
+  rig.watch = new MassExpiryMonitor({
+    replica: rig.replica,
+    holdMs: 0,
+    log: SILENT,
+    freshness,
+    leasesMax: 4,
+    onIncomplete,
+  })
   rig.renewing = []
   await rig.pass(20)
   expect([rig.alarm(), onIncomplete.mock.calls.length]).toEqual([undefined, 20])
@@ -336,6 +343,6 @@ test('long records are read in several looks, and nothing is judged before the l
   await rig.pass(25)
   rig.watch = rig.newWatch()
   const overdue = []
-  for (let look = 0; look < 3; look += 1) overdue.push(await rig.watch.look().then(() => rig.watch.totals.overdue))
+  for (let look = 0; look < 3; look += 1) overdue.push(await rig.watch.scan().then(() => rig.watch.totals.overdue))
   expect(overdue).toEqual([0, 0, 300])
 })

@@ -11,7 +11,7 @@ import { ReadBudget } from '../../../src/catalog/read-budget.ts'
 import { GuestServices } from '../../../src/server/catalog/guest-services.ts'
 import { GuestSkydns } from '../../../src/server/catalog/guest-skydns.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
-import { ReadTurns } from '../../../src/server/catalog/read-turns.ts'
+import { ReadThrottle } from '../../../src/server/catalog/read-throttle.ts'
 import { askUdp } from '../../support/dns-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
@@ -39,7 +39,7 @@ function serveMember({ store }, onIncomplete = () => {}) {
   return serve({
     openServices: (signal, onChange) => new GuestServices(catalog, store, signal, onChange),
     openSkydns: (signal, onChange) => new GuestSkydns(store, signal, onChange),
-    turns: new ReadTurns(onIncomplete),
+    turns: new ReadThrottle(onIncomplete),
     onTooManyServices: onIncomplete,
   })
 }
@@ -102,7 +102,7 @@ test.for(['/services/big', '/skydns/sky/big'])(
 test('after a large read, other questions wait for a pause, and too many are not answered', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
-  const turns = new ReadTurns(() => {})
+  const turns = new ReadThrottle(() => {})
   let done = 0
   const large = (budget) => {
     budget.take('x'.repeat(2 ** 20))

@@ -1,6 +1,6 @@
 /** Renewals that arrive together share an entry, and each gets its own part of the outcome. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { SharedRenewals } from '../../../src/server/clients/shared-renewals.ts'
+import { RenewalBatcher } from '../../../src/server/clients/renewal-batcher.ts'
 import { command, StoreRig, ttl } from '../../support/store-rig.ts'
 
 function start(answerOf = undefined) {
@@ -9,7 +9,7 @@ function start(answerOf = undefined) {
   const rig = new StoreRig()
   for (const key of ['/a', '/b', '/c']) rig.do(command.set(key, key, { ttl: ttl(1) }))
   const [entries, answers] = [[], []]
-  const renewals = new SharedRenewals({
+  const renewals = new RenewalBatcher({
     write(asked, done) {
       entries.push(asked.renewals.length)
       done(answerOf ?? rig.apply(asked))

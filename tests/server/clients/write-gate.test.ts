@@ -34,7 +34,7 @@ function gated(heldBytesMax = 8192 * KIB) {
     memory,
     vitals: ROOMY,
     clock: { monotonicMs: () => world.nowMs },
-    heldBytesMax,
+    queuedBytesMax: heldBytesMax,
     waitMsMax: 7000,
   })
   const answers: Record<string, number> = {}

@@ -32,16 +32,16 @@ function viewOf(
       store: { members: { list: () => list } },
       members: { membership: { voters: [a, b], learners: [c] }, remotes: () => remotes },
     },
-    own: {
+    reporter: {
       report: async () => {
         own.rounds += 1
         return OWN
       },
       handOver: async () => undefined,
     },
-    ...{ transport, identity, tls: undefined, answerMsMax: 300 },
+    ...{ transport, identity, tls: undefined, reportTimeoutMs: 300 },
   })
-  onTestFinished(() => view.end())
+  onTestFinished(() => view.close())
   return view
 }
 

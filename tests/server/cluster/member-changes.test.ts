@@ -5,7 +5,7 @@ import type { MemberChangeResult } from '../../../src/replica/membership/member-
 import type { MemberRequest } from '../../../src/replica/membership/member-entry.ts'
 import type { ReplicaMembers } from '../../../src/replica/membership/members.ts'
 import { requestFailure } from '../../../src/replica/requests/waiters.ts'
-import { MemberChanges } from '../../../src/server/cluster/member-changes.ts'
+import { MemberChangeService } from '../../../src/server/cluster/member-changes.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 
 const NOW_MS = 100_000
@@ -35,7 +35,7 @@ function makeChanges({ others, unstarted = [], learners = [], isStrict = true, a
   const asked: MemberRequest[] = []
   const reasons: string[] = []
   const nothing = (): void => {}
-  const changes = new MemberChanges({
+  const changes = new MemberChangeService({
     replica: {
       id: ME,
       store,

@@ -30,14 +30,14 @@ function makeLeaving(isServing: boolean) {
         letClientsGo = done
       })
     },
-    over: (error) => ends.push(error),
+    exit: (error) => ends.push(error),
   })
   return { leaving, state, warned, ends, letClientsGo: () => letClientsGo() }
 }
 
 test('one that serves sends its clients away at once, and ends as asked when it was let go and they are gone', async () => {
   const { leaving, state, warned, ends, letClientsGo } = makeLeaving(true)
-  leaving.removed()
+  leaving.onRemoved()
   expect(state.closed).toBe(1)
   expect(warned).toEqual([expect.stringMatching(/^this member was removed from the cluster: to use it again, add it/)])
   letClientsGo()
@@ -51,7 +51,7 @@ test('one that serves sends its clients away at once, and ends as asked when it 
 
 test('clients that are answered yet are waited for', async () => {
   const { leaving, state, ends, letClientsGo } = makeLeaving(true)
-  leaving.removed()
+  leaving.onRemoved()
   state.isServed = false
   await vi.advanceTimersByTimeAsync(1000)
   expect(ends).toEqual([])
@@ -62,7 +62,7 @@ test('clients that are answered yet are waited for', async () => {
 
 test('as long as its vote may be needed it stays, and says so every few seconds', async () => {
   const { leaving, warned, ends, letClientsGo } = makeLeaving(true)
-  leaving.removed()
+  leaving.onRemoved()
   letClientsGo()
   await vi.advanceTimersByTimeAsync(60_000)
   expect(ends).toEqual([])
@@ -74,8 +74,8 @@ test('as long as its vote may be needed it stays, and says so every few seconds'
 
 test('one that is turned away goes at once: whoever does that needs it no more', async () => {
   const { leaving, ends, letClientsGo } = makeLeaving(true)
-  leaving.removed()
-  leaving.turnedAway(OTHER)
+  leaving.onRemoved()
+  leaving.onRejectedByPeer(OTHER)
   letClientsGo()
   await vi.advanceTimersByTimeAsync(100)
   expect(ends).toEqual([undefined])
@@ -83,9 +83,9 @@ test('one that is turned away goes at once: whoever does that needs it no more',
 
 test('one that was started after its removal ends with an error, and says who told it', async () => {
   for (const [tell, sentence] of [
-    [(leaving: Removal) => leaving.removed(), /^this member was removed from the cluster: to use it again, add it/],
+    [(leaving: Removal) => leaving.onRemoved(), /^this member was removed from the cluster: to use it again, add it/],
     [
-      (leaving: Removal) => leaving.turnedAway(OTHER),
+      (leaving: Removal) => leaving.onRejectedByPeer(OTHER),
       /^this member was removed from the cluster, says b2: to use it again/,
     ],
   ] as const) {
@@ -100,7 +100,7 @@ test('one that was started after its removal ends with an error, and says who to
 
 test('a stop for another reason ends the waiting, and nothing begins after it', async () => {
   const { leaving, state, ends, letClientsGo } = makeLeaving(true)
-  leaving.removed()
+  leaving.onRemoved()
   leaving.cancel()
   state.isServed = false
   letClientsGo()
@@ -109,6 +109,6 @@ test('a stop for another reason ends the waiting, and nothing begins after it', 
   expect(vi.getTimerCount()).toBe(0)
   const late = makeLeaving(true)
   late.leaving.cancel()
-  late.leaving.removed()
+  late.leaving.onRemoved()
   expect(late.state.closed).toBe(0)
 })

@@ -1,11 +1,11 @@
 /** Flags in Go's forms come out in one form. */
 import { describe, expect, test } from 'vitest'
-import { type FlagArity, reduceGoFlags } from '../../../src/server/config/go-flags.ts'
+import { type FlagArity, normalizeGoFlags } from '../../../src/server/config/go-flags.ts'
 
 const ARITIES: Readonly<Record<string, FlagArity>> = { name: 'value', 'data-dir': 'value', debug: 'switch' }
 
 function reduce(...argv: string[]) {
-  return reduceGoFlags(argv, (flag) => ARITIES[flag] ?? 'unknown')
+  return normalizeGoFlags(argv, (flag) => ARITIES[flag] ?? 'unknown')
 }
 
 describe('reduceGoFlags', () => {

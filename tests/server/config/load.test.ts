@@ -1,6 +1,6 @@
 /** From words and variables to settings, or to one clear sentence. */
 import { describe, expect, test } from 'vitest'
-import { type Exit, loadConfig } from '../../../src/server/config/load.ts'
+import { type ExitResult, loadConfig } from '../../../src/server/config/load.ts'
 import { OBSOLETE_FLAGS } from '../../../src/server/config/obsolete.ts'
 import { OPTION_ROWS } from '../../../src/server/config/options.ts'
 
@@ -22,7 +22,7 @@ function failure(argv: readonly string[], env: Env = {}): readonly [number, stri
   return [code, stderr.split('\n')[0] ?? '']
 }
 
-function exitOf(argv: readonly string[], env: Env = {}): Exit {
+function exitOf(argv: readonly string[], env: Env = {}): ExitResult {
   const loaded = loadConfig(argv, env)
   if (!('exit' in loaded)) throw new Error('it did not end')
   return loaded.exit
@@ -317,8 +317,8 @@ describe('flags of etcd that are not ours', () => {
   })
 
   test('every ignored flag is accepted', () => {
-    for (const { flag, fate, boolean } of OBSOLETE_FLAGS) {
-      if (fate === 'ignored') expect(load([`-${flag}${boolean ? '' : '=1'}`]).warnings, flag).toHaveLength(1)
+    for (const { flag, handling, boolean } of OBSOLETE_FLAGS) {
+      if (handling === 'ignored') expect(load([`-${flag}${boolean ? '' : '=1'}`]).warnings, flag).toHaveLength(1)
     }
   })
 

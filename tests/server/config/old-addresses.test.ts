@@ -1,9 +1,9 @@
 /** `-addr` and its kin, as etcd before 2.0 took them. */
 import { expect, test } from 'vitest'
-import type { Endpoint } from '../../../src/server/config/config.ts'
+import type { ConfigEndpoint } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
 
-function hrefs(endpoints: readonly Endpoint[]): string {
+function hrefs(endpoints: readonly ConfigEndpoint[]): string {
   return endpoints.map(({ href }) => href).join()
 }
 

@@ -23,8 +23,8 @@ function memberAt(offMs: number) {
 test('a clock that is an hour off does not count, and its member says so', () => {
   const { clock, alarms, time } = memberAt(HOUR_MS)
   expect(time.aheadMs).toBe(0)
-  time.note(B, clock.trueMs + 20)
-  time.note(C, clock.trueMs)
+  time.recordPeerTime(B, clock.trueMs + 20)
+  time.recordPeerTime(C, clock.trueMs)
   expect(clock.wallMs() + time.aheadMs).toBe(clock.trueMs + 20)
   expect(alarms.list()).toMatchObject([{ code: 'MUSTER_CLOCK_DIFFERS', isWarning: true }])
   expect(alarms.list()[0]?.text).toContain('about 60 minutes ahead of')
@@ -36,8 +36,8 @@ test('a clock that is an hour off does not count, and its member says so', () =>
 
 test('those with the right time keep it, also while others are down', () => {
   const { clock, alarms, time } = memberAt(0)
-  time.note(B, clock.trueMs + HOUR_MS)
-  time.note(C, clock.trueMs)
+  time.recordPeerTime(B, clock.trueMs + HOUR_MS)
+  time.recordPeerTime(C, clock.trueMs)
   clock.trueMs += 10 * HOUR_MS
   expect(time.aheadMs).toBe(0)
   expect(alarms.list()).toEqual([])
@@ -45,28 +45,28 @@ test('those with the right time keep it, also while others are down', () => {
 
 test('a wrong clock does not count because its member answers first', () => {
   const { clock, alarms, time } = memberAt(0)
-  time.keep(new Set([B, C]))
-  time.note(B, clock.trueMs + HOUR_MS)
+  time.setPeers(new Set([B, C]))
+  time.recordPeerTime(B, clock.trueMs + HOUR_MS)
   expect(time.aheadMs).toBe(0)
   expect(alarms.list()).toEqual([])
-  time.note(C, clock.trueMs + HOUR_MS)
+  time.recordPeerTime(C, clock.trueMs + HOUR_MS)
   expect(time.aheadMs).toBe(HOUR_MS)
 })
 
 test('of two members the later clock counts, on both', () => {
   const early = memberAt(-HOUR_MS)
-  early.time.note(B, early.clock.trueMs)
+  early.time.recordPeerTime(B, early.clock.trueMs)
   const late = memberAt(0)
-  late.time.note(B, late.clock.trueMs - HOUR_MS)
+  late.time.recordPeerTime(B, late.clock.trueMs - HOUR_MS)
   expect([early.time.aheadMs, late.time.aheadMs]).toEqual([HOUR_MS, 0])
-  early.time.keep(new Set())
-  early.time.note(C, early.clock.wallMs())
+  early.time.setPeers(new Set())
+  early.time.recordPeerTime(C, early.clock.wallMs())
   expect(early.time.aheadMs).toBe(0)
 })
 
 test('differences below a second are nobody’s business', () => {
   const { clock, time } = memberAt(900)
-  time.note(B, clock.trueMs)
-  time.note(C, clock.trueMs)
+  time.recordPeerTime(B, clock.trueMs)
+  time.recordPeerTime(C, clock.trueMs)
   expect(time.aheadMs).toBe(0)
 })

@@ -6,7 +6,7 @@ import { Database } from '../../../src/disk/database.ts'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
 import type { StoredMemberState } from '../../../src/replica/disk.ts'
 import type { Config } from '../../../src/server/config/config.ts'
-import type { Member } from '../../../src/server/running.ts'
+import type { RunningMember } from '../../../src/server/running.ts'
 import { startMember } from '../../../src/server/start/start-member.ts'
 import type { NodeChange } from '../../../src/store/tree/changed-nodes.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -14,7 +14,7 @@ import { freePort } from '../../support/free-port.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const NAMES = ['m1', 'm2', 'm3'] as const
-const PACE = { lookMs: 20, restMs: 200, newcomerRestMs: 50, timeoutMs: 5_000 }
+const PACE = { lookMs: 20, intervalMs: 200, afterJoinIntervalMs: 50, timeoutMs: 5_000 }
 
 interface Status {
   readonly role: string
@@ -28,7 +28,7 @@ class Home {
   snapshots = 0
   readonly #config: Config
   readonly #url: string
-  #member: Member | undefined
+  #member: RunningMember | undefined
 
   constructor(config: Config) {
     this.#config = config

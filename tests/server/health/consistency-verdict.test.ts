@@ -2,11 +2,16 @@
 import { expect, test } from 'vitest'
 import type { ComparisonResult } from '../../../src/peer/comparison.ts'
 import { memberId } from '../../../src/raft/types.ts'
-import { doubted, judge, sentenceOf, succeeding } from '../../../src/server/health/consistency-verdict.ts'
+import {
+  describeMismatch,
+  effectiveResult,
+  groupByDigest,
+  suspectMembers,
+} from '../../../src/server/health/consistency-verdict.ts'
 
 /** Each letter is a member; equal digits are equal data: `a1 b1 c2`. */
 function verdictOf(text: string, index = 7): ComparisonResult {
-  return judge(index, new Map(text.split(' ').map((each) => [memberId(each[0] as string), each.slice(1)])))
+  return groupByDigest(index, new Map(text.split(' ').map((each) => [memberId(each[0] as string), each.slice(1)])))
 }
 
 function ids(text: string): ReturnType<typeof memberId>[] {
@@ -27,7 +32,7 @@ test.each([
   // d and e are learners: they are compared, and do not count.
   ['a1 b2 d1 e1', 'abc', 'abde'],
 ])('of %s, with the voters %s, in doubt are: %s', (digests, voters, expected) => {
-  expect([...doubted(verdictOf(digests), ids(voters))].sort().join('')).toBe(expected)
+  expect([...suspectMembers(verdictOf(digests), ids(voters))].sort().join('')).toBe(expected)
 })
 
 test.each([
@@ -42,12 +47,12 @@ test.each([
 ])('when %s', (_when, before, now, counts) => {
   const verdicts = { before: before === undefined ? undefined : verdictOf(before, 5), now: verdictOf(now) }
   const isMember = (id: string): boolean => id !== 'd'
-  const counting = succeeding(verdicts.before, verdicts.now, ids('abc'), isMember)
+  const counting = effectiveResult(verdicts.before, verdicts.now, ids('abc'), isMember)
   expect(counting).toBe(verdicts[counts as 'before' | 'now'])
 })
 
 test('the sentence names several, too', () => {
-  const text = sentenceOf(verdictOf('a1 b1 c1 d2 e3'), ids('abcde'), (id) => `m${id}`)
+  const text = describeMismatch(verdictOf('a1 b1 c1 d2 e3'), ids('abcde'), (id) => `m${id}`)
   expect(text).toBe(
     'md and me hold other data than ma and mb and mc at index 7 of the log: remove them one after the other from the cluster and add them again with an empty data directory',
   )

@@ -3,12 +3,12 @@ import { expect, test } from 'vitest'
 import type { CapacityStage } from '../../../src/peer/vitals.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import {
-  boundOf,
   diskLimitOf,
+  evaluateSpace,
   isCompactionDue,
   isFull,
-  judgeSpace,
-  shareOf,
+  maxDatabaseBytes,
+  retentionShareOf,
 } from '../../../src/server/health/disk-space-rules.ts'
 
 const MIB = 1024 * 1024
@@ -19,7 +19,7 @@ function stagesAt(diskMib: number, freeMib: readonly number[]): readonly Capacit
   let before: CapacityStage = 'ample'
   return freeMib.map((free) => {
     const measured = { freeBytes: free * MIB, diskBytes: diskMib * MIB, fileBytes: 0, storeBytes: 0 }
-    before = judgeSpace(measured, 0, before).stage
+    before = evaluateSpace(measured, 0, before).stage
     return before
   })
 }
@@ -34,26 +34,26 @@ test('a disk goes through a warning before it is full, and a little more room is
 test('a quota bounds the store in the same way, whichever comes first', () => {
   const disk = { freeBytes: LARGE, diskBytes: LARGE }
   const judged = (storeMib: number, quotaMib: number) =>
-    judgeSpace({ ...disk, fileBytes: storeMib * MIB, storeBytes: storeMib * MIB }, quotaMib * MIB, 'ample')
+    evaluateSpace({ ...disk, fileBytes: storeMib * MIB, storeBytes: storeMib * MIB }, quotaMib * MIB, 'ample')
   expect(judged(700, 1000)).toMatchObject({ stage: 'ample' })
   expect(judged(900, 1000)).toMatchObject({ stage: 'low', bound: 'quota' })
   expect(judged(1000, 1000)).toMatchObject({ stage: 'full', bound: 'quota', leftBytes: 0 })
   // None, and one that would leave no room for anything.
   expect([judged(1000, 0).stage, judged(1000, -1).stage, judged(10, 1).stage]).toEqual(['ample', 'ample', 'ample'])
   const shortDisk = { freeBytes: 100 * MIB, diskBytes: LARGE, fileBytes: 900 * MIB, storeBytes: 900 * MIB }
-  expect(judgeSpace(shortDisk, 1000 * MIB, 'ample')).toMatchObject({ stage: 'full', bound: 'disk' })
+  expect(evaluateSpace(shortDisk, 1000 * MIB, 'ample')).toMatchObject({ stage: 'full', bound: 'disk' })
 })
 
 test('the bound that is told is that at which writes are refused', () => {
   const measured = { freeBytes: 4256 * MIB, diskBytes: LARGE, fileBytes: 500 * MIB, storeBytes: 500 * MIB }
-  expect(boundOf(measured, 0)).toBe(1500 * MIB)
-  expect(boundOf(measured, 800 * MIB)).toBe(800 * MIB)
-  expect(boundOf(measured, 9000 * MIB)).toBe(1500 * MIB)
+  expect(maxDatabaseBytes(measured, 0)).toBe(1500 * MIB)
+  expect(maxDatabaseBytes(measured, 800 * MIB)).toBe(800 * MIB)
+  expect(maxDatabaseBytes(measured, 9000 * MIB)).toBe(1500 * MIB)
 })
 
 test('history and log take a small part of a small disk', () => {
-  expect(shareOf(64 * MIB, 0)).toBe(4 * MIB)
-  expect(shareOf(LARGE, 160 * MIB)).toBe(10 * MIB)
+  expect(retentionShareOf(64 * MIB, 0)).toBe(4 * MIB)
+  expect(retentionShareOf(LARGE, 160 * MIB)).toBe(10 * MIB)
 })
 
 test.for([
@@ -77,7 +77,7 @@ test.for([
 ])('a disk of %i MiB is enough for a store of %i MiB', ([disk, store]) => {
   expect(Math.floor(diskLimitOf(disk * MIB) / MIB)).toBe(store)
   const stageAt = (bytes) =>
-    judgeSpace(
+    evaluateSpace(
       { diskBytes: disk * MIB, freeBytes: disk * MIB - bytes, fileBytes: bytes, storeBytes: bytes },
       0,
       'ample',
@@ -93,7 +93,7 @@ test('garbage uses up no quota, and is compacted once', () => {
     checkpointBytes: 60 * MIB,
     storeBytes: 9 * MIB,
   }
-  expect(judgeSpace(littered, 64 * MIB, 'ample').stage).toBe('ample')
+  expect(evaluateSpace(littered, 64 * MIB, 'ample').stage).toBe('ample')
   expect(isCompactionDue(littered, undefined, 64 * MIB, 'ample')).toBe(true)
   expect(isCompactionDue(littered, littered, 64 * MIB, 'full')).toBe(false)
   expect(isCompactionDue({ ...littered, storeBytes: 5 * MIB }, littered, 64 * MIB, 'full')).toBe(true)

@@ -64,7 +64,7 @@ test('it looks again as writes use up what is left, and not only when time has p
   expect(watch.boundBytes).toBe(Math.floor((2 * GIB - 256 * MIB) / 3))
   while (watch.stage !== 'full') {
     disk.write(8 * MIB)
-    watch.written()
+    watch.onWritten()
     // The look is under way for some turns of the loop.
     await new Promise(setImmediate)
     expect(disk.storeBytes).toBeLessThan(620 * MIB)

@@ -18,7 +18,7 @@ function member(isAlone) {
   }
   const freshness = new Freshness(replica, { monotonicMs: () => Date.now() }, 1000)
   const sendWaitersAway = vi.fn()
-  freshness.begin({ sendWaitersAway }, testSignal())
+  freshness.start({ onStale: sendWaitersAway }, testSignal())
   return { freshness, reads, sendWaitersAway, alarms: replica.alarms }
 }
 

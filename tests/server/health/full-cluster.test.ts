@@ -27,7 +27,7 @@ async function startHomes(names: readonly string[], memories: readonly number[] 
         pino({ level: 'silent' }),
         {
           isEmbedded: true,
-          room: async () => ({ freeBytes: home.freeBytes, allBytes: 10 * GIB }),
+          measureDiskSpace: async () => ({ freeBytes: home.freeBytes, allBytes: 10 * GIB }),
           memoryBytes: memories[at] ?? GIB,
         },
       )

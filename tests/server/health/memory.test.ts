@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { MemoryWatch } from '../../../src/server/health/memory.ts'
-import { fitsWithSnapshot, isOut, storeLimitOf } from '../../../src/server/health/memory-rules.ts'
+import { fitsWithSnapshot, isOutOfMemory, storeLimitOf } from '../../../src/server/health/memory-rules.ts'
 
 const MIB = 2 ** 20
 
@@ -31,7 +31,7 @@ test.for([
 })
 
 test('a small member keeps up with any store that its heap could hold without the limits', () => {
-  expect([isOut(120 * MIB, 256 * MIB), isOut(128 * MIB, 256 * MIB)]).toEqual([false, true])
+  expect([isOutOfMemory(120 * MIB, 256 * MIB), isOutOfMemory(128 * MIB, 256 * MIB)]).toEqual([false, true])
   expect(fitsWithSnapshot(60 * MIB, 60 * MIB, 256 * MIB)).toBe(true)
 })
 
@@ -50,7 +50,7 @@ test('the warning comes first, then the refusal, and deletes end both', () => {
 
 test('the voters share a sixteenth of the limit for writes on their way, or what is left', () => {
   const { memory, stageAt, burst } = watching()
-  memory.share(4, [])
+  memory.setVoterLimits(4, [])
   expect([burst(), memory.reserve(1)]).toEqual([4, 'later'])
   memory.release(4 * MIB, true)
   stageAt(248)
@@ -69,9 +69,9 @@ test('writes that timed out count until the member has applied what is committed
 
 test('the voter with the least memory sets the limit, and is the one that warns', () => {
   const { alarms, memory, stageAt } = watching()
-  memory.share(3, [{ storeLimit: 500 * MIB }, { storeLimit: 50 * MIB }])
+  memory.setVoterLimits(3, [{ storeLimit: 500 * MIB }, { storeLimit: 50 * MIB }])
   expect([stageAt(50), memory.isFull, memory.reserve(1), alarms.list()]).toEqual(['ample', true, 'refused', []])
-  memory.share(3, [{ storeLimit: 500 * MIB }, { storeLimit: 500 * MIB }])
+  memory.setVoterLimits(3, [{ storeLimit: 500 * MIB }, { storeLimit: 500 * MIB }])
   expect(memory.reserve(1)).toBe('reserved')
 })
 
@@ -90,7 +90,7 @@ test('a full store fits beside a full store; more raises an alarm until the memb
 
 test('the largest writes that three members let in at once leave room for a snapshot', () => {
   const { memory, stageAt } = watching()
-  memory.share(3, [])
+  memory.setVoterLimits(3, [])
   stageAt(198)
   expect([31, 1, 30].map((mebibytes) => memory.reserve(mebibytes * MIB))).toEqual(['refused', 'reserved', 'later'])
   memory.release(MIB, true)

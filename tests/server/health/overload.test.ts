@@ -2,9 +2,9 @@
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
-import { SharedRenewals } from '../../../src/server/clients/shared-renewals.ts'
+import { RenewalBatcher } from '../../../src/server/clients/renewal-batcher.ts'
 import { Overload } from '../../../src/server/health/overload.ts'
-import { HandshakeLine } from '../../../src/server/tls/handshake-line.ts'
+import { HandshakeQueue } from '../../../src/server/tls/handshake-queue.ts'
 import { testSignal } from '../../support/scratch.ts'
 
 function start() {
@@ -15,13 +15,13 @@ function start() {
     vi.useRealTimers()
   })
   const overload = new Overload(SILENT)
-  overload.begin(testSignal())
+  overload.start(testSignal())
   /** The loop is held for so long, and then runs its timers. */
   const stall = (ms) => {
     vi.setSystemTime(Date.now() + ms)
     vi.advanceTimersByTime(100)
   }
-  return { overload, stall, line: new HandshakeLine(overload) }
+  return { overload, stall, line: new HandshakeQueue(overload) }
 }
 
 test('a loop that keeps lagging slows TTLs down until 5 s after it, and one pause does not', () => {
@@ -45,7 +45,7 @@ test('so does a handshake that has waited for a second', () => {
 test('handshakes give way while renewals are late, but do not stop', () => {
   const { overload, stall, line } = start()
   const [write, begin] = [vi.fn(), vi.fn()]
-  new SharedRenewals({ write }, overload).add({ paths: ['/k'], ttl: { ms: 30_000 } }, () => {})
+  new RenewalBatcher({ write }, overload).add({ paths: ['/k'], ttl: { ms: 30_000 } }, () => {})
   stall(200)
   for (let count = 0; count < 40; count++) line.add(begin)
   vi.advanceTimersByTime(100)

@@ -42,8 +42,8 @@ function memberWith(allowance: WriteAllowance, others: readonly (WriteAllowance 
       .join(' ')
   const takes = () => ({
     fromClients: taken((asked) => vitals.admitWrite(asked)),
-    appended: taken((asked) => vitals.admit([{ kind: 'append', entries: entriesOf(asked) }]).length > 0),
-    forwarded: taken((asked) => vitals.admit([{ kind: 'propose', proposals: entriesOf(asked) }]).length > 0),
+    appended: taken((asked) => vitals.filterIncoming([{ kind: 'append', entries: entriesOf(asked) }]).length > 0),
+    forwarded: taken((asked) => vitals.filterIncoming([{ kind: 'propose', proposals: entriesOf(asked) }]).length > 0),
   })
   return { vitals, space, replica, takes }
 }
@@ -56,13 +56,13 @@ test.for([
   const { vitals, space, replica } = memberWith('all')
   space.isShort = row.isShort
   replica.store.appliedIndex = row.appliedIndex
-  expect(vitals.admit([ENTRIES, HEARTBEAT, VOTE])).toEqual(row.taken)
+  expect(vitals.filterIncoming([ENTRIES, HEARTBEAT, VOTE])).toEqual(row.taken)
 })
 
 test('a member that the majority does not need takes only batches that delete keys', () => {
   const mixed = { kind: 'append', entries: [...entriesOf(WRITES.small), ...entriesOf(WRITES.delete)] }
-  expect(memberWith('small').vitals.admit([mixed])).toEqual([mixed])
-  expect(memberWith('deletes').vitals.admit([mixed]), 'no checkpoint would fit').toEqual([])
+  expect(memberWith('small').vitals.filterIncoming([mixed])).toEqual([mixed])
+  expect(memberWith('deletes').vitals.filterIncoming([mixed]), 'no checkpoint would fit').toEqual([])
   expect(memberWith('small').takes()).toMatchObject({ fromClients: 'small delete', appended: 'delete' })
   expect(memberWith('deletes').takes()).toMatchObject({ fromClients: 'delete', appended: 'delete' })
 })
@@ -101,5 +101,5 @@ test('a member whose log has no room takes only messages without entries', () =>
   const { vitals, space, takes } = memberWith('deletes', ['deletes'])
   space.fitsLog = false
   expect(takes()).toEqual({ fromClients: '', appended: '', forwarded: '' })
-  expect(vitals.admit([HEARTBEAT, VOTE])).toEqual([HEARTBEAT, VOTE])
+  expect(vitals.filterIncoming([HEARTBEAT, VOTE])).toEqual([HEARTBEAT, VOTE])
 })

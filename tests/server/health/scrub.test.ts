@@ -27,7 +27,7 @@ async function start() {
   const member = await LoneMember.start(directory)
   onTestFinished(() => member.kill())
   const metrics = new Metrics({ ofProcess: false })
-  member.scrub.measure(metrics)
+  member.scrub.registerMetrics(metrics)
   /** Bytes that were checked, and passes that found damage. */
   const counts = async (): Promise<readonly number[]> =>
     [...(await metrics.text()).matchAll(/^muster_disk_\w+ (\d+)$/gm)].map((match) => Number(match[1]))
@@ -137,15 +137,15 @@ test('damage that outlasts its repairs is an alarm that names the file, until a 
     replica: { alarms, store: new StateMachine() },
     log,
   })
-  scrub.begin()
+  scrub.start()
   onTestFinished(() => scrub.stop())
-  scrub.hurry()
+  scrub.runNow()
   expect(await eventually('an alarm', () => alarms.list()[0])).toMatchObject({
     code: 'MUSTER_DATA_DAMAGED',
     text: expect.stringMatching(/^db\/store\/wal\/SYNCED has changed on the disk \(it is missing\)/),
   })
   expect(repairs).toBe(3)
   damage = undefined
-  scrub.hurry()
+  scrub.runNow()
   await eventually('its end', () => alarms.list().length === 0)
 })

@@ -7,7 +7,7 @@ import { DiskUsage } from '../../../src/disk/usage.ts'
 import { Metrics } from '../../../src/platform/metrics.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
 import { registerMetrics } from '../../../src/server/metrics/member-metrics.ts'
-import { SERVICES_TOLD_MAX, ServiceCounts } from '../../../src/server/metrics/service-counts.ts'
+import { LISTED_SERVICES_MAX, ServiceCounts } from '../../../src/server/metrics/service-counts.ts'
 import type { MemberTls } from '../../../src/server/tls/member-tls.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
@@ -36,8 +36,8 @@ test('instances are counted by service and status, whoever registered them', asy
   register(member, 'web', 'c', 'critical')
   register(member, 'team/api', 'a', 'draining')
   put(member, '/services/old/host:box:80', '10.0.0.2:80')
-  const { told, up, down } = await countsOf(member).take()
-  expect([...told]).toEqual([
+  const { listed, up, down } = await countsOf(member).summarize()
+  expect([...listed]).toEqual([
     ['web', { ...NONE, passing: 1, warning: 1, critical: 1 }],
     ['old', { ...NONE, passing: 1 }],
     ['team/api', { ...NONE, draining: 1 }],
@@ -51,8 +51,8 @@ test('a service whose instances are gone is still told, with none', async () => 
   for (const path of ['/services/web/a', '/services/web/_meta/a']) {
     member.apply({ kind: 'delete', path, dir: false, recursive: false })
   }
-  const { told, down } = await countsOf(member).take()
-  expect([...told, down]).toEqual([['web', NONE], 1])
+  const { listed, down } = await countsOf(member).summarize()
+  expect([...listed, down]).toEqual([['web', NONE], 1])
 })
 
 test('with users, names are told that guests may read, and the others only counted', async () => {
@@ -62,19 +62,24 @@ test('with users, names are told that guests may read, and the others only count
   const role = { role: 'guest', permissions: { kv: { read: ['/services/open*'], write: [] } } }
   member.apply({ kind: 'auth', prevAuthIndex: 0, puts: [putRole(role), { key: 'enabled', value: 'true' }] })
   expect(member.store.auth.enabled).toBe(true)
-  const { told, up } = await countsOf(member).take()
-  expect([...told.keys(), up]).toEqual(['open', 2])
+  const { listed, up } = await countsOf(member).summarize()
+  expect([...listed.keys(), up]).toEqual(['open', 2])
 })
 
 test('of very many services the first are told one by one, and all are counted', async () => {
   const member = new FakeMember()
-  const count = SERVICES_TOLD_MAX + 500
+  const count = LISTED_SERVICES_MAX + 500
   for (let at = 0; at < count; at += 1) register(member, `s${at}`, 'a')
   const census = countsOf(member)
-  const { told, up } = await census.take()
-  expect([told.size, up, told.has('s0'), told.has(`s${count - 1}`)]).toEqual([SERVICES_TOLD_MAX, count, true, false])
+  const { listed, up } = await census.summarize()
+  expect([listed.size, up, listed.has('s0'), listed.has(`s${count - 1}`)]).toEqual([
+    LISTED_SERVICES_MAX,
+    count,
+    true,
+    false,
+  ])
   // Whoever asks again soon gets the same.
-  expect((await census.take()).told).toBe(told)
+  expect((await census.summarize()).listed).toBe(listed)
 })
 
 test('a member tells of its version, disk, history, watches and services, whatever stands in the keys', async () => {

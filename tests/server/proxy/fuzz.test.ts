@@ -66,10 +66,10 @@ beforeAll(async () => {
     dialMsMax: 1000,
     writeMsMax: 1000,
     readMsMax: 0,
-    answerMsMax: 10_000,
+    responseMsMax: 10_000,
     probeMs: 1000,
     list: async () => ({ members: [{ peerURLs: [], clientURLs: [`http://127.0.0.1:${member.port}`] }] }),
-    remember: () => {},
+    saveCluster: () => {},
     log,
   })
   await proxy.listen([new URL('http://127.0.0.1:0')])

@@ -7,16 +7,16 @@ async function round(answers: Readonly<Record<string, (boolean | Promise<boolean
   const probed: string[] = []
   const left: string[] = []
   const hangDetector = new HangDetector({
-    restMs: 1,
+    intervalMs: 1,
     inUse: () => new Set(['a']),
     all: () => Object.keys(answers),
     isHealthy: async (url) => {
       probed.push(url)
       return answers[url]?.shift() ?? false
     },
-    leave: (url, healthyUrl) => left.push(`${url} for ${healthyUrl}`),
+    failOver: (url, healthyUrl) => left.push(`${url} for ${healthyUrl}`),
   })
-  await hangDetector.round()
+  await hangDetector.probeRound()
   return { probed: probed.join(''), left }
 }
 

@@ -40,10 +40,10 @@ async function proxyFor(clientUrls: readonly string[], options: Partial<ProxySer
     dialMsMax: 1000,
     writeMsMax: 5000,
     readMsMax: 0,
-    answerMsMax: 10_000,
+    responseMsMax: 10_000,
     probeMs: 600_000,
     list: async () => ({ members: [{ peerURLs: ['http://10.0.0.1:2380'], clientURLs: clientUrls }] }),
-    remember: (urls) => remembered.push(urls),
+    saveCluster: (urls) => remembered.push(urls),
     log: { debug: note, info: note, warn: note, error: note },
     tls: { connectOptions: () => ({ secureContext: createSecureContext(SECURE.tls) }) },
     login: () => `Bearer ${SECURE.auth.token}`,
@@ -233,7 +233,7 @@ describe('when a member cannot be had', () => {
 
   test('a member that is silent is left after --proxy-read-timeout', async () => {
     const member = await upstream(() => {})
-    const { url } = await proxyFor([member.url], { readMsMax: 100, answerMsMax: 600_000 })
+    const { url } = await proxyFor([member.url], { readMsMax: 100, responseMsMax: 600_000 })
     expect((await ask(`${url}/v2/keys/a`)).status).toBe(502)
   })
 })
@@ -410,15 +410,15 @@ describe('members that lead nowhere', () => {
   test('a member that hangs is left for one that answers; a watch may wait for ever', async () => {
     const hangs = await upstream(() => {})
     const answers = await upstream((_, response) => response.end('here'))
-    const { url } = await proxyFor([hangs.url, answers.url], { answerMsMax: 100 })
+    const { url } = await proxyFor([hangs.url, answers.url], { responseMsMax: 100 })
     expect(await ask(`${url}/v2/keys/a`)).toMatchObject({ status: 200, text: 'here' })
     const held: ServerResponse[] = []
     const watched = await upstream((_, response) => held.push(response))
-    const other = await proxyFor([watched.url], { answerMsMax: 100 })
+    const other = await proxyFor([watched.url], { responseMsMax: 100 })
     const watches = ['v2/keys/a?wait=true', 'v1/health/service/web?index=7'].map((path) => ask(`${other.url}/${path}`))
     await eventually('both watches', () => held.length === 2)
     // A read that began later times out, so the watches have outlasted that limit.
-    const { url: later } = await proxyFor([hangs.url, answers.url], { answerMsMax: 100 })
+    const { url: later } = await proxyFor([hangs.url, answers.url], { responseMsMax: 100 })
     expect(await ask(`${later}/v2/keys/a`)).toMatchObject({ status: 200, text: 'here' })
     for (const response of held) response.end('event')
     for (const watch of await Promise.all(watches)) expect(watch).toMatchObject({ status: 200, text: 'event' })
@@ -439,7 +439,7 @@ describe('a member that begins to hang', () => {
     // Only probes can move this proxy. The second member is not known until the first holds what it should.
     const clientURLs = [first.url]
     const list = async () => ({ members: [{ peerURLs: [], clientURLs: [...clientURLs] }] })
-    const options = { list, refreshMs: 10, probeMs: 200, answerMsMax: 600_000, failureWaitMs: 0 }
+    const options = { list, refreshMs: 10, probeMs: 200, responseMsMax: 600_000, failureWaitMs: 0 }
     const { url, lines } = await proxyFor([], options)
     await endpoints(url, 1)
     const hang = async (requests: number): Promise<void> => {
@@ -509,7 +509,7 @@ describe('another cluster at the address of a member', () => {
   test.for(['GET', 'HEAD', 'PUT'])('is followed after a restore, and a %s does not fail', async (method) => {
     const a = await startOfCluster('ours')
     const { url, lines, proxy } = await proxyFor([], { list: async () => listingOf(a, [a.url]) })
-    await proxy.known
+    await proxy.hasMembers
     a.clusterId = 'restored'
     expect((await ask(`${url}/v2/keys/a`, { method })).status).toBe(200)
     expect(await valueAt(url)).toBe('restored')
@@ -523,7 +523,7 @@ describe('another cluster at the address of a member', () => {
       return listingOf(a, [a.url])
     }
     const { url, proxy } = await proxyFor([], { list, failureWaitMs: 0 })
-    await proxy.known
+    await proxy.hasMembers
     expect(await valueAt(url)).toBe('ours')
     restart(a, { founding: 'twin' })
     a.asked.length = 0
@@ -539,7 +539,7 @@ describe('another cluster at the address of a member', () => {
     const list = async (peerUrl) => (peerUrl === GIVEN ? listingOf(ours, [ours.url]) : listingOf(twin, [twin.url]))
     const identity = { clusterId: 'id', founding: 'ours' }
     const { url, proxy } = await proxyFor([], { list, peerUrls: [LEARNED], givenUrls: [GIVEN], identity })
-    await proxy.known
+    await proxy.hasMembers
     expect([await valueAt(url), twin.asked]).toEqual(['ours', []])
   })
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { formatResetRequest, REQUEST_FILE, REQUEST_MS_MAX } from '../../../src/auth/lost-password.ts'
 import { checkPassword } from '../../../src/auth/password.ts'
-import { LostPassword } from '../../../src/server/recovery/lost-password.ts'
+import { RootPasswordReset } from '../../../src/server/recovery/lost-password.ts'
 import { AuthRig } from '../../support/auth-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 import { scratchDir, testSignal } from '../../support/scratch.ts'
@@ -27,7 +27,7 @@ beforeEach(async () => {
 
 function begin(): void {
   const note = (_fields: object, sentence: string): void => void said.push(sentence)
-  new LostPassword({
+  new RootPasswordReset({
     directory,
     member: {
       store: rig.rig.store,

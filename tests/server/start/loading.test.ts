@@ -3,7 +3,7 @@ import pino from 'pino'
 import { expect, onTestFinished, test } from 'vitest'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
 import type { Config } from '../../../src/server/config/config.ts'
-import type { Member, MemberHome } from '../../../src/server/running.ts'
+import type { MemberRuntimeOptions, RunningMember } from '../../../src/server/running.ts'
 import { startMember } from '../../../src/server/start/start-member.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -26,7 +26,7 @@ async function twoConfigs(ofFirst = {}): Promise<readonly [Config, Config]> {
   return [first as Config, second as Config]
 }
 
-async function start(config: Config, home: MemberHome = {}): Promise<Member> {
+async function start(config: Config, home: MemberRuntimeOptions = {}): Promise<RunningMember> {
   const member = await startMember(config, LOG, { isEmbedded: true, ...home })
   onTestFinished(() => member.stop({ handOver: false }))
   return member
@@ -52,7 +52,7 @@ test('a long start answers that it loads, refuses keys as during an election, an
 
   // Alone it has read its data, and waits.
   const told: string[] = []
-  const member = await start(config, { longStartMs: 0, tell: (sentence) => told.push(sentence) })
+  const member = await start(config, { longStartMs: 0, onProgress: (sentence) => told.push(sentence) })
   await eventually('the port', () => ask(`${url}/version`))
   expect(member.clientUrls).toEqual([])
   const waits = /^waiting until it has caught up/
@@ -144,7 +144,7 @@ test('a start that takes long and is stopped closes its port', async () => {
 test('a member that is stopped while it opens its ports leaves none open', async () => {
   const [config] = await twoConfigs()
   const alone = { ...config, initialCluster: config.initialCluster.slice(0, 1) }
-  let member: Member | undefined
+  let member: RunningMember | undefined
   await new Promise<void>((done) => {
     const settings: Config = {
       ...alone,

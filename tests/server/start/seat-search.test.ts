@@ -6,7 +6,7 @@ import { serverConfig } from '../../../src/entry/server-settings.ts'
 import { probePeer } from '../../../src/peer/listing.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import { enroll, savedJoinProgress } from '../../../src/replica/admission/enroll.ts'
-import { SeatSearch, startFlags } from '../../../src/server/start/seat-search.ts'
+import { AdmissionNetwork, startFlags } from '../../../src/server/start/admission-network.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { MemoryFiles } from '../../support/memory-files.ts'
@@ -30,7 +30,7 @@ async function seeker(peer: number, otherUrl: string) {
   const config = serverConfig({ name: 'c', initialCluster, damagedData: 'rejoin' }, '', { peer, client: 1 })
   const [log, disk, over] = [new RecordedLog(), await new MemoryFiles().open(), new AbortController()]
   await disk.load()
-  const search = new SeatSearch({ config, log, tls: undefined, signal: over.signal })
+  const search = new AdmissionNetwork({ config, log, tls: undefined, signal: over.signal })
   onTestFinished(() => {
     over.abort()
     return search.close()

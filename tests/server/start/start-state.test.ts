@@ -9,7 +9,7 @@ import { bootstrap } from '../../../src/replica/start/bootstrap.ts'
 import { joiningState } from '../../../src/replica/start/joining.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
-import { startState } from '../../../src/server/start/start-state.ts'
+import { resolveStartState } from '../../../src/server/start/start-state.ts'
 import { makeEntry } from '../../replica/builders.ts'
 import { MemoryFiles } from '../../support/memory-files.ts'
 
@@ -31,7 +31,7 @@ async function start(files: MemoryFiles, ...more: string[]) {
   const disk = await files.open()
   try {
     const parts = { config: configOf(...more), log, tls: undefined }
-    return { warned, ...(await startState(disk, await disk.load(), {}, parts)) }
+    return { warned, ...(await resolveStartState(disk, await disk.load(), {}, parts)) }
   } finally {
     await disk.close()
   }

@@ -7,7 +7,7 @@ import { serverConfig } from '../../../src/entry/server-settings.ts'
 import { BootstrapListener } from '../../../src/peer/bootstrap-listener.ts'
 import { callTakeoverPeer } from '../../../src/peer/etcd-takeover.ts'
 import { memberId } from '../../../src/raft/types.ts'
-import { placeOf } from '../../../src/server/start/takeover-cluster.ts'
+import { negotiateTakeover } from '../../../src/server/start/takeover-cluster.ts'
 import { add, dataDirOf, SELF, version } from '../../disk/etcd/written-log.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -24,7 +24,7 @@ test('a promise that is being written when the port closes is waited for: the ca
   const writeNote = vi.spyOn(takeoverFile, 'writeNote').mockReturnValueOnce(disk.promise)
   const close = vi.spyOn(BootstrapListener.prototype, 'close')
   const ended = vi.fn()
-  const waiting = placeOf({ data, config, tls: undefined, log, signal: over.signal }).catch(ended)
+  const waiting = negotiateTakeover({ data, config, tls: undefined, log, signal: over.signal }).catch(ended)
 
   const ballot = { round: 1, by: memberId('b2') }
   const ask = (request?: { ballot: typeof ballot }) =>

@@ -9,7 +9,7 @@ import type {
 } from '../../../src/peer/etcd-takeover.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
 import { promiseOrAccept } from '../../../src/replica/admission/paxos.ts'
-import { agree, farthest } from '../../../src/server/start/takeover-paxos.ts'
+import { mostUpToDate, runPaxosRound } from '../../../src/server/start/takeover-paxos.ts'
 
 const ATTEMPTS = 40
 
@@ -34,7 +34,7 @@ class Cluster {
     const seen = [...this.standings.values()].filter(() => this.#random() > lossRate)
     const asksLeft = this.#random() < 0.3 ? this.#random() * 10 : Number.POSITIVE_INFINITY
     let asked = 0
-    return agree(own, seen, async (to, request) => {
+    return runPaxosRound(own, seen, async (to, request) => {
       asked += 1
       await this.#delay()
       if (asked > asksLeft || (to !== id && this.#random() < lossRate)) return undefined
@@ -105,7 +105,7 @@ test('a choice of earlier that lacks what etcd acknowledged since is refused', a
   )
   const [one, two] = [...cluster.standings.keys()] as [MemberId, MemberId]
   expect(await cluster.attempt(one, 0)).toEqual({
-    founder: farthest([...cluster.standings.values()]).memberId,
+    founder: mostUpToDate([...cluster.standings.values()]).memberId,
     index: 5,
   })
   // As if the etcds had gone on, and what this member had promised had been deleted.

@@ -38,7 +38,7 @@ test('a new pair is taken, with a line that says until when it is good', async (
   const { files, log, changes, serial } = await open(await writePair(folder, authority.issue()))
   const next = authority.issue()
   await writePair(folder, next)
-  await files.look()
+  await files.checkNow()
   expect(serial()).toBe(serialOf(next))
   expect(changes()).toBe(1)
   expect(log.lines).toMatchObject([
@@ -70,7 +70,7 @@ test('a folder that is swapped by a link, as Kubernetes does it, is seen', async
   const { files, serial } = await open({ certFile: join(folder, 'cert.pem'), keyFile: join(folder, 'key.pem') })
   await symlink('two', join(folder, '..data.new'))
   await rename(join(folder, '..data.new'), join(folder, '..data'))
-  await files.look()
+  await files.checkNow()
   expect(serial()).toBe(serialOf(next))
 })
 
@@ -79,7 +79,7 @@ test('files that are only touched change nothing and are worth no line', async (
   const pair = authority.issue()
   const { files, log, changes } = await open(await writePair(folder, pair))
   await writePair(folder, pair)
-  await files.look()
+  await files.checkNow()
   expect(changes()).toBe(0)
   expect(log.lines).toEqual([])
 })
@@ -91,10 +91,10 @@ test('authorities and revocation lists are read again as well', async () => {
   await writeFile(crlFile, authority.revocations([]))
   const { files, changes } = await open({ ...side, crlFile })
   await writeFile(side.trustedCaFile, authority.cert + new TestAuthority().cert)
-  await files.look()
+  await files.checkNow()
   expect(files.material.options.ca).toHaveLength(2)
   await writeFile(crlFile, authority.revocations([authority.issue()]))
-  await files.look()
+  await files.checkNow()
   expect(changes()).toBe(2)
 })
 
@@ -117,14 +117,14 @@ describe('what cannot be used', () => {
     const next = authority.issue()
     const { files, log, changes, serial } = await open(await writePair(folder, first))
     await spoil(folder, next)
-    for (let looks = 0; looks < 4; looks++) await files.look()
+    for (let looks = 0; looks < 4; looks++) await files.checkNow()
     expect(serial()).toBe(serialOf(first))
     expect(changes()).toBe(0)
     expect(log.reasons('error')).toEqual([expect.stringMatching(reason)])
     expect(String(log.reasons('error')[0])).toContain(folder)
 
     await writePair(folder, next)
-    await files.look()
+    await files.checkNow()
     expect(serial()).toBe(serialOf(next))
   })
 
@@ -133,9 +133,9 @@ describe('what cannot be used', () => {
     const next = authority.issue()
     const { files, log, serial } = await open(await writePair(folder, authority.issue()))
     await writeFile(join(folder, 'cert.pem'), next.cert)
-    await files.look()
+    await files.checkNow()
     await writeFile(join(folder, 'key.pem'), next.key)
-    await files.look()
+    await files.checkNow()
     expect(serial()).toBe(serialOf(next))
     expect(log.reasons('error')).toEqual([])
   })
@@ -145,7 +145,7 @@ describe('what cannot be used', () => {
     const first = authority.issue()
     const { files, log, serial } = await open(await writePair(folder, first))
     await writePair(folder, authority.issue({ validToMs: -60_000 }))
-    for (let looks = 0; looks < 3; looks++) await files.look()
+    for (let looks = 0; looks < 3; looks++) await files.checkNow()
     expect(serial()).toBe(serialOf(first))
     expect(log.reasons('error')).toEqual([
       expect.stringMatching(/^the certificate in .*cert\.pem \(--cert-file\) has expired at /),
@@ -160,11 +160,11 @@ test('a certificate whose time has not come is used when it comes, without anoth
   const next = authority.issue({ validFromMs: HOUR_MS, validToMs: 48 * HOUR_MS })
   const { files, log, serial } = await open(await writePair(folder, first), () => nowMs)
   await writePair(folder, next)
-  for (let looks = 0; looks < 4; looks++) await files.look()
+  for (let looks = 0; looks < 4; looks++) await files.checkNow()
   expect(serial()).toBe(serialOf(first))
   expect(log.reasons('error')).toEqual([expect.stringMatching(/is not valid before /)])
   nowMs += 2 * HOUR_MS
-  await files.look()
+  await files.checkNow()
   expect(serial()).toBe(serialOf(next))
 })
 
@@ -178,10 +178,10 @@ test('a certificate that has expired at the start is used all the same, with a l
 test('the end of a certificate in use is told once, when it comes', async () => {
   let nowMs = Date.now()
   const { files, log } = await open(await writePair(await scratchDir(), authority.issue()), () => nowMs)
-  await files.look()
+  await files.checkNow()
   expect(log.lines).toEqual([])
   nowMs += 25 * HOUR_MS
-  for (let looks = 0; looks < 3; looks++) await files.look()
+  for (let looks = 0; looks < 3; looks++) await files.checkNow()
   expect(log.reasons('warn')).toEqual([expect.stringMatching(/has expired at /)])
 })
 

@@ -78,9 +78,9 @@ describe('files as people have them', () => {
       [`${authority.cert}${stranger.cert.slice(0, 200)}`, 2],
     ] as const) {
       await writeFile(settings.trustedCaFile, text)
-      const { options, doubts } = await readMaterial('client', settings)
+      const { options, warnings } = await readMaterial('client', settings)
       expect(options.ca).toEqual([authority.cert])
-      expect(doubts).toEqual([
+      expect(warnings).toEqual([
         `${settings.trustedCaFile} (--trusted-ca-file) holds a truncated certificate (number ${number}): it does not count`,
       ])
     }
@@ -104,9 +104,9 @@ describe('files as people have them', () => {
     const files = { certFile: join(folder, 'cert.pem'), keyFile: join(folder, 'key.pem') }
     await writeFile(files.certFile, cert)
     await writeFile(files.keyFile, privateKey)
-    const { leaf, doubts } = await readMaterial('client', { ...NO_TLS, ...files })
+    const { leaf, warnings } = await readMaterial('client', { ...NO_TLS, ...files })
     expect(leaf?.subject).toBe('CN=member')
-    expect(doubts).toEqual([])
+    expect(warnings).toEqual([])
   })
 })
 

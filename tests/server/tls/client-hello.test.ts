@@ -3,7 +3,7 @@
 import { PassThrough } from 'node:stream'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { isFirstMessage, untilFirstMessage } from '../../../src/server/tls/client-hello.ts'
+import { isClientHelloComplete, waitForClientHello } from '../../../src/server/tls/client-hello.ts'
 import { cpuMs } from '../../support/cpu-time.ts'
 import { cases } from '../../support/search.ts'
 
@@ -23,28 +23,28 @@ test('it is whole at its last byte and not before, in however many records', () 
   fc.assert(
     fc.property(fc.nat(300), fc.integer({ min: 1, max: 400 }), (bytes, piece) => {
       const all = records(bytes, piece)
-      expect(isFirstMessage(all)).toBe(true)
-      for (let end = 0; end < all.length; end++) expect(isFirstMessage(all.subarray(0, end))).toBe(false)
+      expect(isClientHelloComplete(all)).toBe(true)
+      for (let end = 0; end < all.length; end++) expect(isClientHelloComplete(all.subarray(0, end))).toBe(false)
     }),
     { numRuns: cases(100) },
   )
 })
 
 test('what follows it does not matter', () => {
-  expect(isFirstMessage(Buffer.concat([records(10, 100), Buffer.from([23, 3, 3])]))).toBe(true)
+  expect(isClientHelloComplete(Buffer.concat([records(10, 100), Buffer.from([23, 3, 3])]))).toBe(true)
 })
 
 test('what is none is not waited for', () => {
-  expect(isFirstMessage(Buffer.from('GET '))).toBe(true)
-  expect(isFirstMessage(Buffer.from([22, 3, 1, 0, 0]))).toBe(true)
-  expect(isFirstMessage(Buffer.concat([records(300, 100).subarray(0, 105), Buffer.from('x')]))).toBe(true)
+  expect(isClientHelloComplete(Buffer.from('GET '))).toBe(true)
+  expect(isClientHelloComplete(Buffer.from([22, 3, 1, 0, 0]))).toBe(true)
+  expect(isClientHelloComplete(Buffer.concat([records(300, 100).subarray(0, 105), Buffer.from('x')]))).toBe(true)
 })
 
 test('however small its records are, a look at them is cheap: who sends them may ask for thousands', () => {
   const all = records(2720, 1)
   const began = cpuMs()
   const answers = new Set()
-  for (let end = 6; end < all.length; end += 6) answers.add(isFirstMessage(all.subarray(0, end)))
+  for (let end = 6; end < all.length; end += 6) answers.add(isClientHelloComplete(all.subarray(0, end)))
   expect(cpuMs() - began).toBeLessThan(1000)
   expect([...answers]).toEqual([false])
 })
@@ -52,7 +52,7 @@ test('however small its records are, a look at them is cheap: who sends them may
 test('it is put back in pieces below 1 KiB, since a larger one would cost its connection 16 KiB', async () => {
   const [socket, hello] = [new PassThrough(), records(2500, 16_384)]
   socket.write(hello)
-  const putBack = await new Promise((whole) => untilFirstMessage(socket, whole))
+  const putBack = await new Promise((whole) => waitForClientHello(socket, whole))
   putBack()
   // As a TLS socket takes what was read before it.
   const pieces = []

@@ -1,12 +1,12 @@
 /** Whose handshake begins next. */
 import { setImmediate as nextPass } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { HandshakeLine } from '../../../src/server/tls/handshake-line.ts'
+import { HandshakeQueue } from '../../../src/server/tls/handshake-queue.ts'
 
 function lineOf(count) {
   const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
   onTestFinished(() => clock.mockRestore())
-  const [line, begun] = [new HandshakeLine(), []]
+  const [line, begun] = [new HandshakeQueue(), []]
   const leave = Array.from({ length: count }, (_, at) => line.add(() => begun.push(at)))
   return { line, begun, leave, clock }
 }
@@ -32,7 +32,7 @@ test('accepting goes first, but cannot keep handshakes from beginning', async ()
   const { line, begun } = lineOf(4)
   const counts = []
   for (let pass = 0; pass < 10; pass++) {
-    line.accepted()
+    line.onAccepted()
     await nextPass()
     counts.push(begun.length)
   }

@@ -111,7 +111,7 @@ test('a member that got a certificate it can be trusted with is reached at the n
   b.member.meet(a.member)
   await eventually('a failure', () => failureOf(a)?.code === 'MUSTER_PEER_TLS')
   await writePair(b.folder, authority.issue())
-  await b.side.look()
+  await b.side.checkNow()
   await eventually('both connect', () => a.member.isConnectedTo(b.member) && b.member.isConnectedTo(a.member))
 })
 

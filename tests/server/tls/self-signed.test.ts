@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { ownPair } from '../../../src/server/tls/self-signed.ts'
+import { ensureSelfSignedPair } from '../../../src/server/tls/self-signed.ts'
 import { HOUR_MS, TestAuthority } from '../../support/certificates.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { openRig, serve, visit } from '../../support/tls-rig.ts'
@@ -21,7 +21,7 @@ async function modeOf(path: string): Promise<number> {
 test('a pair says what etcd would say', async () => {
   const folder = join(await scratchDir(), 'fixtures', 'client')
   const nowMs = Date.now()
-  await ownPair(folder, ['127.0.0.1', 'fe80::1', 'one.example'], nowMs)
+  await ensureSelfSignedPair(folder, ['127.0.0.1', 'fe80::1', 'one.example'], nowMs)
   const certificate = await certificateIn(folder)
   expect(certificate.subject).toBe('O=etcd')
   expect(certificate.verify(certificate.publicKey)).toBe(true)
@@ -36,7 +36,7 @@ test('a pair says what etcd would say', async () => {
 
 test('the modes of files and folder let nobody else read the key', async () => {
   const folder = join(await scratchDir(), 'fixtures', 'peer')
-  const { certFile, keyFile } = await ownPair(folder, ['127.0.0.1'], Date.now())
+  const { certFile, keyFile } = await ensureSelfSignedPair(folder, ['127.0.0.1'], Date.now())
   expect(await modeOf(certFile)).toBe(0o644)
   expect(await modeOf(keyFile)).toBe(0o600)
   expect(await modeOf(folder)).toBe(0o700)
@@ -45,26 +45,26 @@ test('the modes of files and folder let nobody else read the key', async () => {
 test('a pair that is there is used again until it has expired', async () => {
   const folder = await scratchDir()
   const nowMs = Date.now()
-  await ownPair(folder, ['127.0.0.1'], nowMs)
+  await ensureSelfSignedPair(folder, ['127.0.0.1'], nowMs)
   const first = (await certificateIn(folder)).serialNumber
-  await ownPair(folder, ['127.0.0.1'], nowMs + YEAR_MS - HOUR_MS)
+  await ensureSelfSignedPair(folder, ['127.0.0.1'], nowMs + YEAR_MS - HOUR_MS)
   expect((await certificateIn(folder)).serialNumber).toBe(first)
-  await ownPair(folder, ['127.0.0.1'], nowMs + YEAR_MS + HOUR_MS)
+  await ensureSelfSignedPair(folder, ['127.0.0.1'], nowMs + YEAR_MS + HOUR_MS)
   expect((await certificateIn(folder)).serialNumber).not.toBe(first)
 })
 
 test.for(['cert.pem', 'key.pem'])('a pair that has lost its %s is made anew', async (name) => {
   const folder = await scratchDir()
-  await ownPair(folder, ['127.0.0.1'], Date.now())
+  await ensureSelfSignedPair(folder, ['127.0.0.1'], Date.now())
   const first = (await certificateIn(folder)).serialNumber
   await rm(join(folder, name))
-  await ownPair(folder, ['127.0.0.1'], Date.now())
+  await ensureSelfSignedPair(folder, ['127.0.0.1'], Date.now())
   expect((await certificateIn(folder)).serialNumber).not.toBe(first)
 })
 
 test('a pair that somebody has damaged is not replaced but named', async () => {
   const ownFolder = await scratchDir()
-  await ownPair(ownFolder, ['127.0.0.1'], Date.now())
+  await ensureSelfSignedPair(ownFolder, ['127.0.0.1'], Date.now())
   await writeFile(join(ownFolder, 'cert.pem'), 'hello')
   await expect(openRig({ auto: true }, { ownFolder })).rejects.toThrow(/cert\.pem .* holds no certificate in PEM$/)
 })
@@ -94,7 +94,7 @@ test('a pair that expires while it is in use is renewed', async () => {
   const port = await serve(side)
   const before = await visit(port, { rejectUnauthorized: false })
   nowMs += YEAR_MS + HOUR_MS
-  await side.look()
+  await side.checkNow()
   const after = await visit(port, { rejectUnauthorized: false })
   expect(after.body).toBe('hello')
   expect(after.serial).not.toBe(before.serial)

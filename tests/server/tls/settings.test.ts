@@ -1,6 +1,6 @@
 /** What the TLS settings of one side come to. */
 import { expect, test } from 'vitest'
-import { canServe, demandsCertificate, isConfigured } from '../../../src/server/tls/settings.ts'
+import { canServe, isConfigured, requiresCertificate } from '../../../src/server/tls/settings.ts'
 import { NO_TLS } from '../../support/tls-rig.ts'
 
 const PAIR = { ...NO_TLS, certFile: 'cert.pem', keyFile: 'key.pem' }
@@ -14,7 +14,7 @@ test('what is configured, what can serve, and who is asked for a certificate', (
   ])
   expect(canServe({ ...NO_TLS, trustedCaFile: 'ca.pem' })).toBe(false)
   expect(canServe({ ...NO_TLS, certFile: 'cert.pem' })).toBe(false)
-  expect(demandsCertificate(PAIR)).toBe(false)
-  expect(demandsCertificate({ ...PAIR, trustedCaFile: 'ca.pem' })).toBe(true)
-  expect(demandsCertificate({ ...PAIR, allowedCn: 'member' })).toBe(true)
+  expect(requiresCertificate(PAIR)).toBe(false)
+  expect(requiresCertificate({ ...PAIR, trustedCaFile: 'ca.pem' })).toBe(true)
+  expect(requiresCertificate({ ...PAIR, allowedCn: 'member' })).toBe(true)
 })

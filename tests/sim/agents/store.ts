@@ -15,7 +15,7 @@ import { TimeSlicer } from '../../../src/http/keys/time-slicer.ts'
 import { HTTP_LIMITS } from '../../../src/http/limits.ts'
 import { RequestMeter } from '../../../src/platform/metrics.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
-import { MassExpiry } from '../../../src/server/catalog/mass-expiry.ts'
+import { MassExpiryMonitor } from '../../../src/server/catalog/mass-expiry.ts'
 import { growsStore } from '../../../src/store/commands/command-table.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { now } from './scheduler.ts'
@@ -42,7 +42,7 @@ export class SimStore extends FakeMember {
   readonly #keys = new KeysHandler(this.#context)
   readonly #streams = new EventStreams(this.#context)
   #clockAheadMs = this.elapsedMs
-  readonly #massExpiry = new MassExpiry({
+  readonly #massExpiry = new MassExpiryMonitor({
     ...{ holdMs: 900_000, log: SILENT, clock: { wallMs: Date.now }, freshness: { ageMs: 0, wasConfirmed: true } },
     leasesMax: Number.POSITIVE_INFINITY,
     replica: {
@@ -55,7 +55,7 @@ export class SimStore extends FakeMember {
   /** What a leader of `muster init` does by itself. */
   lead(): void {
     this.expire()
-    void this.#massExpiry.look()
+    void this.#massExpiry.scan()
   }
 
   /** A store as this one was after so many commands. As after a real restore, its index jumps ahead and TTLs go on from then. */

@@ -86,7 +86,7 @@ export class Running {
       rolledBack: (id) => id === identity.memberId && process.next(() => machine.lose('damage')),
     })
     this.#greetings = new Handshakes(identity, configOf(flags), () => this.replica)
-    this.#greetings.begin(log)
+    this.#greetings.start(log)
     this.#remotes = this.replica.members.remotes()
     site.note(`${machine.name} is ${identity.memberId} of founding ${state.roster.founding}`)
     driver.start(this.replica)
@@ -115,7 +115,7 @@ export class Running {
   }
 
   end(): void {
-    this.#greetings.end()
+    this.#greetings.stop()
   }
 
   #tend(): void {

@@ -1,5 +1,5 @@
 /**
- * Options of the cluster: who its members are and how they reach each other.
+ * Options for the cluster's members and their peer URLs.
  */
 import { optionGroup } from '../option.ts'
 

@@ -1,5 +1,5 @@
 /**
- * Options of finding the other members at the first start, other than by `--initial-cluster`.
+ * Options for discovering the other members at the first start, as alternatives to `--initial-cluster`.
  */
 import { optionGroup } from '../option.ts'
 

@@ -1,5 +1,5 @@
 /**
- * Options for names of registered services, which a member answers itself. What the words mean is read by `src/agents/dns/settings.ts`.
+ * Options for the member's built-in DNS server. `src/agents/dns/settings.ts` parses their values.
  */
 import { optionGroup } from '../option.ts'
 

@@ -1,5 +1,5 @@
 /**
- * Bounds on what clients may ask for at once.
+ * Options that limit request sizes, concurrency, disk and memory.
  */
 import { optionGroup } from '../option.ts'
 

@@ -1,5 +1,5 @@
 /**
- * Options of the log.
+ * Logging options.
  */
 import { optionGroup } from '../option.ts'
 

@@ -1,5 +1,5 @@
 /**
- * Options of a process that keeps no data and passes requests on to a cluster.
+ * Options for proxy mode, in which the process stores no data and forwards requests to a cluster.
  */
 import { optionGroup } from '../option.ts'
 

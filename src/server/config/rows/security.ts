@@ -1,5 +1,5 @@
 /**
- * Options of TLS, towards clients and between members.
+ * TLS options for client and peer connections.
  */
 import { optionGroup } from '../option.ts'
 

@@ -1,5 +1,5 @@
 /**
- * Options of time, which all members must agree on, and of what is kept of log and history.
+ * Timing options, which all members must agree on, and retention options for the Raft log and the event history.
  */
 import { optionGroup } from '../option.ts'
 

@@ -1,8 +1,8 @@
 /**
- * The search for a seat, on the true network.
+ * The real network for a member that bootstraps or joins a cluster.
  *
- * Owns: the ports of `replica/admission/join-loop.ts`: timeouts, and the peer port of a founder that waits. Leaves to
- * `replica/admission/` every decision.
+ * It implements the interface of `replica/admission/join-loop.ts`, with timeouts, and listens on the peer port while an initial member waits for
+ * the others. `replica/admission/` makes all decisions.
  */
 
 import { randomBytes } from 'node:crypto'
@@ -20,26 +20,26 @@ import type { JoinLoopPorts } from '../../replica/admission/join-loop.ts'
 import type { JoinResponse, PeerProbeResult } from '../../replica/admission/types.ts'
 import type { Config } from '../config/config.ts'
 import { listenAll } from './listen.ts'
-import { waitsForAdmission } from './wait-reasons.ts'
+import { admissionWaitReason } from './wait-reasons.ts'
 
-/** How long a member may take to say who is in the cluster, milliseconds. */
-const LOOK_MS_MAX = 5000
-/** Once one has answered, the others have so long to say that they know better. Milliseconds. */
+/** The timeout for fetching the member list from a peer. */
+const PROBE_TIMEOUT_MS = 5000
+/** After the first reply, the other peers have this long to reply with newer information. */
 const GRACE_MS = 1000
-/** The same for a seat: two changes of the members, each of which may have to wait for a leader. */
-const SEAT_MS_MAX = 30_000
+/** The timeout of a join request. It may take two membership changes, each of which may have to wait for a leader. */
+const JOIN_TIMEOUT_MS = 30_000
 
-export interface SearchParts {
+export interface AdmissionParts {
   readonly config: Config
   readonly tls: PeerTls | undefined
   readonly log: Log
-  /** Ends the search with its reason. */
+  /** Aborts the admission with the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /** Called while this member waits for others, with a reason from `wait-reasons.ts`. */
   readonly onWait?: ((reason: string) => void) | undefined
 }
 
-/** The id of a disk or a founding. */
+/** A random id for a data directory or a cluster incarnation. */
 export function randomId(): string {
   return randomBytes(12).toString('hex')
 }
@@ -56,41 +56,41 @@ export function startFlags(config: Config): StartFlags {
   }
 }
 
-/** Whoever made it closes it, before the member's own peer port opens. */
-export class SeatSearch implements JoinLoopPorts {
+/** The caller must close it before the member's own peer listener opens. */
+export class AdmissionNetwork implements JoinLoopPorts {
   readonly log: Log
   readonly randomId = randomId
-  readonly #parts: SearchParts
+  readonly #parts: AdmissionParts
   #port: BootstrapListener | undefined
   #applicant: BootstrapStatus | undefined
 
-  constructor(parts: SearchParts) {
+  constructor(parts: AdmissionParts) {
     this.#parts = parts
     this.log = parts.log
   }
 
   async probe(urls: readonly string[]): Promise<readonly PeerProbeResult[]> {
-    const enough = new AbortController()
-    const over = this.#or(enough.signal)
-    let grace: NodeJS.Timeout | undefined
-    const answers = await Promise.all(
+    const graceController = new AbortController()
+    const signal = this.#withAbortSignal(graceController.signal)
+    let graceTimer: NodeJS.Timeout | undefined
+    const replies = await Promise.all(
       urls.map(async (url) => {
-        const answer = await probePeer(url, this.#parts.tls, LOOK_MS_MAX, over)
-        if (!('silence' in answer)) grace ??= setTimeout(() => enough.abort(), GRACE_MS)
-        return answer
+        const reply = await probePeer(url, this.#parts.tls, PROBE_TIMEOUT_MS, signal)
+        if (!('silence' in reply)) graceTimer ??= setTimeout(() => graceController.abort(), GRACE_MS)
+        return reply
       }),
     )
-    clearTimeout(grace)
+    clearTimeout(graceTimer)
     this.#parts.signal?.throwIfAborted()
     // A member also probes its own URLs, to detect a second process there.
     const { peerUrls } = startFlags(this.#parts.config)
-    const ofOthers = answers.filter(({ url }) => !peerUrls.includes(url))
-    if (ofOthers.length > 0) this.#parts.onWait?.(waitsForAdmission(ofOthers))
-    return answers
+    const otherReplies = replies.filter(({ url }) => !peerUrls.includes(url))
+    if (otherReplies.length > 0) this.#parts.onWait?.(admissionWaitReason(otherReplies))
+    return replies
   }
 
   request({ url, joinRequest }: AddressedJoinRequest): Promise<JoinResponse> {
-    const signal = this.#or(AbortSignal.timeout(SEAT_MS_MAX))
+    const signal = this.#withAbortSignal(AbortSignal.timeout(JOIN_TIMEOUT_MS))
     return sendJoinRequest(url, joinRequest, this.#parts.tls, signal).catch((error: Error) => ({
       kind: 'notNow',
       reason: error.message,
@@ -120,8 +120,8 @@ export class SeatSearch implements JoinLoopPorts {
     this.#port = undefined
   }
 
-  #or(signal: AbortSignal): AbortSignal {
-    const own = this.#parts.signal
-    return own === undefined ? signal : AbortSignal.any([signal, own])
+  #withAbortSignal(signal: AbortSignal): AbortSignal {
+    const outerSignal = this.#parts.signal
+    return outerSignal === undefined ? signal : AbortSignal.any([signal, outerSignal])
   }
 }

@@ -1,8 +1,8 @@
 /**
- * A proxy that reaches its cluster as any client does, by a connection file. It needs no certificate of a member.
+ * Configures a proxy to reach its cluster through a connection file, like any client. It then needs no peer certificate.
  *
- * Owns: finding the members at their client ports, and lending the token. That lets a program such as Traefik, which reads its own
- * credentials only once, outlive a token.
+ * The proxy finds the members at their client URLs, and adds the file's current token to requests. A program such as Traefik, which reads
+ * its credentials only once, thus keeps working when the token is rotated.
  */
 
 import type { ConnectionOptions } from 'node:tls'
@@ -19,15 +19,18 @@ import type { ProxyServerOptions } from './proxy-server.ts'
 
 const LOOPBACK = /^(127\.|::1$)/
 
-/** Client URLs stand where other proxies have peer URLs. */
-type Way = Pick<ProxyServerOptions, 'peerUrls' | 'givenUrls' | 'findPeers' | 'list' | 'tls' | 'login' | 'remember'>
+/** In this mode the `peerUrls` are client URLs. */
+type ConnectionFileOptions = Pick<
+  ProxyServerOptions,
+  'peerUrls' | 'givenUrls' | 'findPeers' | 'list' | 'tls' | 'login' | 'saveCluster'
+>
 
 /** @throws MemberError MUSTER_PROXY_CONNECTION */
-export function byConnection(
+export function optionsFromConnectionFile(
   { proxyConnection: connectionFile, listenClientUrls }: Config,
   log: Log,
   timeoutMs: number,
-): Way {
+): ConnectionFileOptions {
   const sources = { auth: { connectionFile }, tls: { connectionFile } }
   const isLocal = listenClientUrls.every(({ host }) => LOOPBACK.test(host))
   let credentials: ClientCredentials
@@ -46,19 +49,23 @@ export function byConnection(
     peerUrls: endpoints,
     givenUrls: endpoints,
     findPeers: async () => readConnection(connectionFile).endpoints,
-    remember: () => {},
+    saveCluster: () => {},
     list: async (url) => {
       const options = { endpoints: [url], tls: sources.tls, timeoutMs, retry: { attemptsMax: 1 } }
       const http = new Http(options, (settings) => new UndiciTransport(settings))
       const listed = await new Members(http).list().finally(() => http.close())
       const members = listed.map((member) => {
-        // The token must not go out in the clear because a member also listens without TLS.
-        const clientURLs = member.clientURLs.filter((own) => own.startsWith('https:') || !url.startsWith('https:'))
+        // Skip plain HTTP URLs if the endpoint uses TLS, so that the token is never sent unencrypted.
+        const clientURLs = member.clientURLs.filter(
+          (clientUrl) => clientUrl.startsWith('https:') || !url.startsWith('https:'),
+        )
         return { clientURLs, peerURLs: clientURLs }
       })
-      // What the members advertise may lead nowhere from here, or to another cluster.
+      // Keep the given endpoint too. The advertised URLs may be unreachable from here, or lead to another cluster.
       const { origin, pathname } = new URL(url)
-      const isAdvertised = members.some(({ clientURLs }) => clientURLs.some((own) => URL.parse(own)?.origin === origin))
+      const isAdvertised = members.some(({ clientURLs }) =>
+        clientURLs.some((clientUrl) => URL.parse(clientUrl)?.origin === origin),
+      )
       if (!isAdvertised && pathname === '/') members.push({ clientURLs: [origin], peerURLs: [url] })
       return { members, identity: http.cluster.identity }
     },

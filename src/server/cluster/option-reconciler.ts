@@ -1,0 +1,89 @@
+/**
+ * Keeps cluster state in line with a serving member's options: its peer URLs in the member list, `--allow-downgrade`, and the alarms about
+ * its folder.
+ */
+import { every } from '../../platform/every.ts'
+import { sameUrls } from '../../replica/admission/types.ts'
+import type { Replica } from '../../replica/replica.ts'
+import { firstReleaseOf, LEVEL_BASE } from '../../store/commands/feature-level.ts'
+import { markBootstrapped } from '../config/member-folder.ts'
+import { OPTIONS } from '../config/options.ts'
+import type { MemberContext } from '../context.ts'
+import { createFolderCheck } from '../health/folder-watch.ts'
+import type { FolderMatch } from '../start/folder-check.ts'
+import { downgradeHoldCommand } from './downgrade-holds.ts'
+
+const POLL_INTERVAL_MS = 1000
+
+export class OptionReconciler {
+  readonly #context: MemberContext
+  readonly #replica: Replica
+  readonly #folderMatch: FolderMatch
+  #isWriting = false
+  /** The URLs are updated only once, since an operator may change the list before the member moves again. */
+  #mayUpdatePeerUrls: boolean
+  /** The last feature level that was logged. The base level does not rule out a downgrade, so it is not logged. */
+  #loggedLevel: number
+
+  constructor(context: MemberContext, replica: Replica, folderMatch: FolderMatch) {
+    this.#context = context
+    this.#replica = replica
+    this.#folderMatch = folderMatch
+    // Do not update a member whose data belong to another cluster than its folder: the listed URL is how that is detected.
+    this.#mayUpdatePeerUrls = context.config.updatePeerUrls && folderMatch === 'fits'
+    this.#loggedLevel = Math.max(replica.store.level, LEVEL_BASE)
+  }
+
+  /** Call when the member has caught up, before it serves. */
+  async start(): Promise<void> {
+    const { config } = this.#context
+    const watchFolder =
+      config.folder === undefined
+        ? undefined
+        : createFolderCheck(config, this.#replica, this.#folderMatch, await markBootstrapped(config))
+    const poll = (): void => {
+      watchFolder?.()
+      this.#logLevelChange()
+      if (!this.#isWriting) void this.#reconcile()
+    }
+    every(POLL_INTERVAL_MS, this.#context.stopping, poll)
+    poll()
+  }
+
+  #logLevelChange(): void {
+    const { level } = this.#replica.store
+    if (level <= this.#loggedLevel) return
+    const release = firstReleaseOf(level)
+    this.#context.log.info(
+      {},
+      `the features of release ${release} are enabled: the cluster cannot be downgraded to an older one`,
+    )
+    this.#loggedLevel = level
+  }
+
+  /** A failed write is retried at the next poll. */
+  async #reconcile(): Promise<void> {
+    const { config, clusterId, id, log } = this.#context
+    const replica = this.#replica
+    this.#isWriting = true
+    const hold = downgradeHoldCommand(replica.store, config, clusterId, id)
+    if (hold !== undefined && (await succeeds((done) => replica.write(hold, done)))) {
+      log.info({}, `this member ${config.allowDowngrade ? 'now' : 'no longer'} keeps a downgrade possible`)
+    }
+    const peerUrls = config.initialAdvertisePeerUrls.map(({ href }) => href)
+    const listed = replica.store.members.get(id)?.peerURLs ?? peerUrls
+    this.#mayUpdatePeerUrls &&=
+      !sameUrls(peerUrls, listed) && !sameUrls(peerUrls, [OPTIONS.initialAdvertisePeerUrls.fallback])
+    if (
+      this.#mayUpdatePeerUrls &&
+      (await succeeds((done) => replica.changeMembers({ kind: 'update', id, peerUrls }, done)))
+    ) {
+      log.info({ from: listed, to: peerUrls }, 'the cluster now lists this member at its new peer URLs')
+    }
+    this.#isWriting = false
+  }
+}
+
+function succeeds(request: (done: (result: { readonly ok: boolean }) => void) => void): Promise<boolean> {
+  return new Promise((resolve) => request(({ ok }) => resolve(ok)))
+}
