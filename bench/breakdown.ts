@@ -1,16 +1,17 @@
 /**
- * `node bench/breakdown.ts [ROW…]`: where the time of the whole machine goes under each row of requests and watchers, as a Markdown table.
+ * `node bench/breakdown.ts [ROW…]`: prints a Markdown table of where the whole machine spends its CPU time during each request and watch
+ * benchmark.
  *
- * V8's profiler (`profile.ts`) sees one thread. This sees all members, their other threads, the kernel and wrk. It needs Linux, `perf`, and
- * the right to sample every core.
+ * V8's profiler (`profile.ts`) covers one thread. This script covers all members, their other threads, the kernel and wrk. It needs Linux,
+ * `perf`, and permission to sample every core.
  */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { Cluster } from './cluster.ts'
-import { contender, isInstalled } from './contenders.ts'
+import { BenchCluster } from './cluster.ts'
+import { isInstalled, resolveContender } from './contenders.ts'
 import { FULL_EFFORT } from './options.ts'
 import { requestJobs } from './rows/requests.ts'
 import { watchJob } from './rows/watch.ts'
@@ -22,8 +23,8 @@ const SAMPLING_FROM_MS = 4500
 const SAMPLING_SECONDS = 4
 const REPORT_BYTES_MAX = 64 * 1024 * 1024
 
-/** The first that matches a sample's thread and binary gets it. */
-const PARTS: readonly (readonly [title: string, pattern: RegExp])[] = [
+/** A sample belongs to the first category whose pattern matches its thread and binary. */
+const CATEGORIES: readonly (readonly [title: string, pattern: RegExp])[] = [
   ['main threads: kernel', /MainThread.*kernel/],
   ['main threads: JavaScript', /MainThread.*(JIT|perf-\d+\.map)/],
   ['main threads: V8 and Node.js', /MainThread/],
@@ -34,25 +35,28 @@ const PARTS: readonly (readonly [title: string, pattern: RegExp])[] = [
   ['other', /./],
 ]
 
-const wanted = process.argv.slice(2)
+const selectedRows = process.argv.slice(2)
 const jobs = [...requestJobs, watchJob]
 const names = jobs.map(({ rows }) => rows[0]?.name ?? '')
-if (!isInstalled('perf') || !isInstalled('wrk') || wanted.some((name) => !names.includes(name))) {
+if (!isInstalled('perf') || !isInstalled('wrk') || selectedRows.some((name) => !names.includes(name))) {
   process.stderr.write(`node bench/breakdown.ts [ROW…] needs perf and wrk on the PATH. Rows: ${names.join(', ')}\n`)
   process.exit(2)
 }
 const workspace = new Workspace()
 const file = join(workspace.folder('perf'), 'samples')
-const cluster = await Cluster.start(contender('muster'), workspace)
-printRow(['row', ...PARTS.map(([title]) => title)])
-printRow(['---', ...PARTS.map(() => '---:')])
+const cluster = await BenchCluster.start(resolveContender('muster'), workspace)
+printRow(['row', ...CATEGORIES.map(([title]) => title)])
+printRow(['---', ...CATEGORIES.map(() => '---:')])
 for (const [at, job] of jobs.entries()) {
   const name = names[at] ?? ''
-  if (wanted.length > 0 && !wanted.includes(name)) continue
-  await Promise.all([job.run({ cluster, workspace, effort: EFFORT, wanted: new Set([name]) }), record()])
+  if (selectedRows.length > 0 && !selectedRows.includes(name)) continue
+  await Promise.all([job.run({ cluster, workspace, effort: EFFORT, selectedRows: new Set([name]) }), record()])
   const samples = (await perf('script', '-i', file, '-F', 'comm,ip,dso')).trimEnd().split('\n')
-  const byPart = Map.groupBy(samples, (sample) => PARTS.find(([, pattern]) => pattern.test(sample)))
-  printRow([name, ...PARTS.map((part) => ((100 * (byPart.get(part)?.length ?? 0)) / samples.length).toFixed(0))])
+  const byCategory = Map.groupBy(samples, (sample) => CATEGORIES.find(([, pattern]) => pattern.test(sample)))
+  printRow([
+    name,
+    ...CATEGORIES.map((category) => ((100 * (byCategory.get(category)?.length ?? 0)) / samples.length).toFixed(0)),
+  ])
 }
 await cluster.stop()
 process.exit(0)

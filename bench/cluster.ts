@@ -1,6 +1,6 @@
 /**
- * Members of one contender on loopback, three unless more or fewer are asked for: started on free ports with fresh data,
- * watched until they serve, stopped, killed and started again. Leaves to workspace.ts that nothing outlives the run.
+ * Runs a cluster of one contender on loopback, with three members by default. Members start on free ports with empty data directories, and
+ * can be stopped, killed and restarted. workspace.ts ensures that no process outlives the run.
  */
 import type { ChildProcess } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -9,16 +9,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { freePort } from '../tests/support/free-port.ts'
 import type { Contender, MemberOptions } from './contenders.ts'
 import { getText, put } from './requests.ts'
-import { signalGroup, untilExit, type Workspace } from './workspace.ts'
+import { signalGroup, type Workspace, waitForExit } from './workspace.ts'
 
 const MEMBERS = 3
-/** How long a cluster may take until every member accepts a write, and a member until it ends. Milliseconds. */
+/** Timeouts for every member to accept a write after the start, and for a member to exit. */
 const START_MS_MAX = 30_000
 const STOP_MS_MAX = 10_000
 const POLL_MS = 20
 
 /** One member of a running cluster. */
-export interface ClusterMember {
+export interface BenchMember {
   readonly options: MemberOptions
   readonly clientUrl: string
   readonly pid: number
@@ -26,7 +26,7 @@ export interface ClusterMember {
   errorOutput(): string
 }
 
-class MemberProcess implements ClusterMember {
+class MemberProcess implements BenchMember {
   readonly options: MemberOptions
   readonly #contender: Contender
   readonly #workspace: Workspace
@@ -71,12 +71,12 @@ class MemberProcess implements ClusterMember {
     this.#child = this.#spawn()
   }
 
-  async end(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+  async terminate(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
     if (!this.isRunning) return
     signalGroup(this.pid, signal)
-    const overdue = setTimeout(() => signalGroup(this.pid, 'SIGKILL'), STOP_MS_MAX)
-    await untilExit(this.#child)
-    clearTimeout(overdue)
+    const killTimer = setTimeout(() => signalGroup(this.pid, 'SIGKILL'), STOP_MS_MAX)
+    await waitForExit(this.#child)
+    clearTimeout(killTimer)
   }
 
   #spawn(): ChildProcess {
@@ -87,10 +87,10 @@ class MemberProcess implements ClusterMember {
   }
 }
 
-/** A running cluster of three. */
-export class Cluster {
+/** A running cluster. */
+export class BenchCluster {
   readonly contender: Contender
-  /** For asking who leads, where that needs a login. */
+  /** The token used to query for the leader when auth is enabled. */
   token: string | undefined
   readonly #members: readonly MemberProcess[]
 
@@ -100,16 +100,16 @@ export class Cluster {
   }
 
   /**
-   * Starts three members, or as many as are asked for, and waits until each has accepted a write.
+   * Starts `count` members and waits until each has accepted a write.
    *
-   * @throws Error with what a member wrote last, when that takes too long or a member ends.
+   * @throws Error with the end of a member's error output, if the start times out or a member exits.
    */
   static async start(
     contender: Contender,
     workspace: Workspace,
     nodeArgs: readonly string[] = [],
     count = MEMBERS,
-  ): Promise<Cluster> {
+  ): Promise<BenchCluster> {
     const folder = workspace.folder('cluster')
     const ports = await Promise.all(Array.from({ length: count * 2 }, freePort))
     const url = (at: number) => `http://127.0.0.1:${ports[at]}`
@@ -125,9 +125,9 @@ export class Cluster {
       }
       return new MemberProcess(contender, workspace, folder, options, nodeArgs)
     })
-    const cluster = new Cluster(contender, members)
+    const cluster = new BenchCluster(contender, members)
     try {
-      await cluster.untilServing()
+      await cluster.waitUntilServing()
     } catch (error) {
       await cluster.stop()
       throw error
@@ -135,7 +135,7 @@ export class Cluster {
     return cluster
   }
 
-  get members(): readonly ClusterMember[] {
+  get members(): readonly BenchMember[] {
     return this.#members
   }
 
@@ -143,11 +143,11 @@ export class Cluster {
     return this.#members.map((member) => member.pid)
   }
 
-  /** The member that calls itself leader in /v2/stats/self. Waits through an election. */
-  async leader(): Promise<ClusterMember> {
+  /** Returns the member that reports itself as leader in /v2/stats/self. Waits if an election is in progress. */
+  async leader(): Promise<BenchMember> {
     const deadline = Date.now() + START_MS_MAX
     while (Date.now() < deadline) {
-      const states = await Promise.all(this.#members.map((member) => stateOf(member, this.token)))
+      const states = await Promise.all(this.#members.map((member) => fetchRaftState(member, this.token)))
       const leaders = this.#members.filter((_, at) => states[at] === 'StateLeader')
       const [leader] = leaders
       if (leader !== undefined && leaders.length === 1) return leader
@@ -157,13 +157,13 @@ export class Cluster {
   }
 
   /** The members other than the leader. */
-  async followers(): Promise<readonly ClusterMember[]> {
+  async followers(): Promise<readonly BenchMember[]> {
     const leader = await this.leader()
     return this.#members.filter((member) => member !== leader)
   }
 
   /** Waits until every member has accepted a write. */
-  async untilServing(): Promise<void> {
+  async waitUntilServing(): Promise<void> {
     const deadline = Date.now() + START_MS_MAX
     for (const member of this.#members) {
       for (;;) {
@@ -179,29 +179,29 @@ export class Cluster {
     await this.leader()
   }
 
-  /** Ends one member with a signal and waits until its process is gone. */
-  async end(member: ClusterMember, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    await this.#process(member).end(signal)
+  /** Sends a signal to one member and waits until its process has exited. */
+  async terminate(member: BenchMember, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    await this.#process(member).terminate(signal)
   }
 
-  /** Starts a member that has ended again, with the data it left. Does not wait until it serves. */
-  startAgain(member: ClusterMember): void {
+  /** Restarts a stopped member with its existing data. Does not wait until it serves requests. */
+  restart(member: BenchMember): void {
     this.#process(member).start()
   }
 
-  /** Kills all members: the data are temporary, and an orderly end would measure nothing. */
+  /** Kills all members. Their data is temporary, and a graceful shutdown is not being measured. */
   async stop(): Promise<void> {
-    await Promise.all(this.#members.map((member) => member.end('SIGKILL')))
+    await Promise.all(this.#members.map((member) => member.terminate('SIGKILL')))
   }
 
-  #process(member: ClusterMember): MemberProcess {
+  #process(member: BenchMember): MemberProcess {
     const found = this.#members.find((one) => one === member)
     if (found === undefined) throw new Error(`${member.options.name} is no member of this cluster`)
     return found
   }
 }
 
-async function stateOf(member: ClusterMember, token: string | undefined): Promise<string> {
+async function fetchRaftState(member: BenchMember, token: string | undefined): Promise<string> {
   try {
     const { status, text } = await getText(`${member.clientUrl}/v2/stats/self`, token)
     return status === 200 ? String(JSON.parse(text).state) : ''

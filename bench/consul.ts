@@ -1,23 +1,27 @@
-/** Consul's servers on free ports of loopback, for what is measured beside them. */
+/** Starts Consul servers on free loopback ports, for benchmarks that compare muster with Consul. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as rest } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { freePort } from '../tests/support/free-port.ts'
 import { getText } from './requests.ts'
 import { signalGroup, type Workspace } from './workspace.ts'
 
-const LEADER_LOOKS_MAX = 300
-/** All clients come from one address. */
+const LEADER_POLLS_MAX = 300
+/** Consul's connection limit per client address. All benchmark clients share one address. */
 const CONNECTIONS_MAX = 1000
 
-export interface Servers {
+export interface RunningServers {
   readonly urls: readonly string[]
   readonly pids: readonly number[]
   stop(): Promise<void>
 }
 
-/** Waits until they have a leader. @param more Settings in HCL, which override those here. */
-export async function startConsul(workspace: Workspace, count: number, more: readonly string[] = []): Promise<Servers> {
+/** Starts the servers and waits until they have a leader. @param extraSettings Settings in HCL that override the defaults here. */
+export async function startConsul(
+  workspace: Workspace,
+  count: number,
+  extraSettings: readonly string[] = [],
+): Promise<RunningServers> {
   const ports = await Promise.all(
     Array.from({ length: count }, () => Promise.all([freePort(), freePort(), freePort()])),
   )
@@ -30,7 +34,7 @@ export async function startConsul(workspace: Workspace, count: number, more: rea
       `-node=c${at}`,
       `-data-dir=${workspace.folder('consul')}`,
       `-retry-join=127.0.0.1:${ports[0]?.[1]}`,
-      ...[settings, ...more].map((text) => `-hcl=${text}`),
+      ...[settings, ...extraSettings].map((text) => `-hcl=${text}`),
     ]
     return workspace.spawn('consul', args, { output: 'drop', errorFile }).pid as number
   })
@@ -38,9 +42,9 @@ export async function startConsul(workspace: Workspace, count: number, more: rea
   const stop = async (): Promise<void> => pids.forEach((pid) => void signalGroup(pid, 'SIGKILL'))
   const hasLeader = async (url: string): Promise<boolean> =>
     (await getText(`${url}/v1/status/leader`).catch(() => undefined))?.text.includes(':') === true
-  for (let looks = 0; looks < LEADER_LOOKS_MAX; looks += 1) {
+  for (let polls = 0; polls < LEADER_POLLS_MAX; polls += 1) {
     if (!(await Promise.all(urls.map(hasLeader))).includes(false)) return { urls, pids, stop }
-    await rest(200)
+    await sleep(200)
   }
   await stop()
   throw new Error(`Consul has elected no leader: ${readFileSync(errorFile, 'utf8').slice(-2000)}`)

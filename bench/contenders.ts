@@ -1,5 +1,5 @@
 /**
- * Who is measured: this muster, another checkout of muster, or etcd. Owns how each is started, and nothing after that.
+ * Defines the servers that can be benchmarked (the contenders) and their command lines: this muster, another checkout of muster, or etcd.
  */
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -9,7 +9,7 @@ import process from 'node:process'
 /** The root of this checkout. */
 export const ROOT = resolve(import.meta.dirname, '..')
 
-/** What one member is told when it starts. */
+/** The options that one member is started with. */
 export interface MemberOptions {
   readonly name: string
   readonly dataDir: string
@@ -21,10 +21,10 @@ export interface MemberOptions {
 
 /** A server that can be measured. */
 export interface Contender {
-  /** Its name in the table. */
+  /** The contender's name in the results table. */
   readonly label: string
   readonly version: string
-  /** The command line of one member. `nodeArgs` go to Node.js itself and mean nothing to etcd. */
+  /** Builds the command line of one member. `nodeArgs` are options for Node.js itself and are ignored for etcd. */
   command(
     options: MemberOptions,
     nodeArgs: readonly string[],
@@ -32,25 +32,25 @@ export interface Contender {
 }
 
 /**
- * A contender by its name on the command line: `muster`, `etcd`, or the path of another checkout of muster.
+ * Resolves a contender's name from the command line: `muster`, `etcd`, or the path of another checkout of muster.
  *
- * @throws Error when there is nothing by that name.
+ * @throws Error if there is no such contender.
  */
-export function contender(name: string): Contender {
-  if (name === 'etcd') return etcd()
+export function resolveContender(name: string): Contender {
+  if (name === 'etcd') return etcdContender()
   const root = name === 'muster' ? ROOT : resolve(name)
-  if (!existsSync(commandOf(root))) throw new Error(`${commandOf(root)} is missing: npm run build makes it`)
-  return muster(root, name === 'muster' ? 'muster' : 'other muster')
+  if (!existsSync(serverScriptOf(root))) throw new Error(`${serverScriptOf(root)} is missing: npm run build makes it`)
+  return musterContender(root, name === 'muster' ? 'muster' : 'other muster')
 }
 
 /** The same contender with more flags. Each replaces a flag of the same name. */
-export function withFlags(plain: Contender, flags: readonly string[]): Contender {
+export function withFlags(base: Contender, flags: readonly string[]): Contender {
   const names = flags.map((flag) => flag.split('=')[0])
   const command: Contender['command'] = (options, nodeArgs) => {
-    const { file, args } = plain.command(options, nodeArgs)
+    const { file, args } = base.command(options, nodeArgs)
     return { file, args: [...args.filter((arg) => !names.includes(arg.split('=')[0])), ...flags] }
   }
-  return { ...plain, command }
+  return { ...base, command }
 }
 
 /** Whether a program is on PATH. */
@@ -59,7 +59,7 @@ export function isInstalled(program: string): boolean {
   return folders.some((folder) => folder !== '' && existsSync(join(folder, program)))
 }
 
-/** The commit of a checkout, marked when it holds changes; `unknown` outside a repository. */
+/** The commit of a checkout, followed by `+` if it has uncommitted changes. `unknown` outside a repository. */
 export function commitOf(root: string): string {
   try {
     const git = (...args: string[]) =>
@@ -71,23 +71,23 @@ export function commitOf(root: string): string {
   }
 }
 
-/** What users get, not the sources. */
-function commandOf(root: string): string {
+/** The path of the built server. The benchmark runs the build that users get, not the sources. */
+function serverScriptOf(root: string): string {
   return join(root, 'dist', 'bin', 'musterd.js')
 }
 
-function muster(root: string, label: string): Contender {
+function musterContender(root: string, label: string): Contender {
   return {
     label,
     version: `commit ${commitOf(root)} on Node.js ${process.versions.node}`,
     command: (options, nodeArgs) => ({
       file: process.execPath,
-      args: [...nodeArgs, commandOf(root), ...commonFlags(options), '--log-level=warn'],
+      args: [...nodeArgs, serverScriptOf(root), ...commonFlags(options), '--log-level=warn'],
     }),
   }
 }
 
-function etcd(): Contender {
+function etcdContender(): Contender {
   const version =
     /etcd Version: (\S+)/.exec(execFileSync('etcd', ['--version'], { encoding: 'utf8' }))?.[1] ?? 'unknown'
   const flags = ['--enable-v2=true', '--logger=zap', '--log-outputs=stderr', '--log-level=error']

@@ -1,8 +1,8 @@
 /**
- * What the pure parts of a write cost: commands to bytes and back, applying, listing.
+ * Microbenchmarks for the parts of a write that do no I/O: encoding, decoding and applying commands, and listing keys.
  *
- * Prints microseconds of CPU per operation (wall time where it says so), so that a busy machine does not blur them.
- * `node bench/core.ts [operations]`.
+ * Prints microseconds of CPU time per operation (the longest slice is wall time), so that a busy machine does not distort the results.
+ * Usage: `node bench/core.ts [operations]`.
  */
 import { Packr } from 'msgpackr'
 import type { Command } from '../src/store/commands/command.ts'
@@ -10,10 +10,10 @@ import { decodeCommand, encodeCommand } from '../src/store/commands/command-code
 import { StateMachine } from '../src/store/state-machine.ts'
 import { sortListing, takeListing } from '../src/store/tree/listing.ts'
 import type { Node } from '../src/store/tree/node.ts'
-import { fillerOf } from './requests.ts'
+import { randomValue } from './requests.ts'
 
 const count = Number(process.argv[2] ?? 100_000)
-const value = fillerOf(256)
+const value = randomValue(256)
 
 function setCommand(key: number): Command {
   return { kind: 'set', path: `/bench/dir${key % 100}/key${key}`, value, dir: false, ttl: undefined, refresh: false }
@@ -25,16 +25,16 @@ function cpuMs(): number {
   return (user + system) / 1000
 }
 
-function report(what: string, startMs: number, operations: number): void {
+function report(label: string, startMs: number, operations: number): void {
   const us = ((cpuMs() - startMs) * 1000) / operations
-  console.log(`${what.padEnd(52)} ${us.toFixed(2).padStart(9)} us`)
+  console.log(`${label.padEnd(52)} ${us.toFixed(2).padStart(9)} us`)
 }
 
-function measure(what: string, operations: number, work: (at: number) => void): void {
+function measure(label: string, operations: number, work: (at: number) => void): void {
   for (let at = 0; at < operations / 5; at += 1) work(at)
   const start = cpuMs()
   for (let at = 0; at < operations; at += 1) work(at)
-  report(what, start, operations)
+  report(label, start, operations)
 }
 
 const commands = Array.from({ length: 1000 }, (_, key) => setCommand(key))

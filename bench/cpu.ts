@@ -1,10 +1,10 @@
 /**
- * What processes cost, as the kernel counts it: CPU time from /proc/PID/stat, resident memory from /proc/PID/statm,
+ * Reads the resource usage of processes from the kernel: CPU time from /proc/PID/stat, resident memory from /proc/PID/statm, and disk
  * writes from /proc/PID/io. Linux only, like the numbers that the benchmark is compared with.
  */
 import { readFileSync } from 'node:fs'
 
-/** Clock ticks a second in /proc; fixed by the kernel's interface on every architecture that Node.js runs on. */
+/** Clock ticks per second in /proc. The kernel ABI fixes this value on every architecture that Node.js runs on. */
 const TICKS_PER_SECOND = 100
 const PAGE_BYTES = 4096
 
@@ -19,19 +19,19 @@ export function residentBytes(pid: number): number {
   return Number(pages) * PAGE_BYTES
 }
 
-/** The most that it has ever been. */
+/** Peak resident memory of one process in bytes. */
 export function peakResidentBytes(pid: number): number {
   return Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024
 }
 
-/** Bytes that one process has sent to the disk, in whole pages. The file system's own journal is not among them. */
+/** Bytes that one process has written to disk, in whole pages. Excludes the file system's journal. */
 export function writtenBytes(pid: number): number {
   return Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
 }
 
 function ticksOf(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-  // The command's name stands in brackets and may hold spaces; utime and stime are the 12th and 13th fields after it.
+  // The command name is in parentheses and may contain spaces. utime and stime are the 12th and 13th fields after it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   return Number(fields[11]) + Number(fields[12])
 }

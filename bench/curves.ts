@@ -1,15 +1,16 @@
 /**
- * `node bench/curves.ts`: how rates, tails and memory change while one thing grows, beside etcd where it is on PATH.
+ * `node bench/curves.ts`: measures how throughput, tail latency and memory change as one parameter grows, compared with etcd if it is on
+ * PATH.
  *
- * Owns the command: options, the order of measurements, the files: a picture a curve and all numbers, which `docs/capacity.md`
- * stands on. Each curve is measured for one contender and at once for the other; medians where there are several rounds.
+ * Writes one chart per curve and a file with all numbers, on which `docs/capacity.md` is based. Each curve is measured for one contender
+ * and immediately afterwards for the other. With several rounds, the medians are reported.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
-import { contender, isInstalled } from './contenders.ts'
-import { drawCurve, type Line } from './curves/chart.ts'
+import { isInstalled, resolveContender } from './contenders.ts'
+import { type ContenderPoints, drawCurve } from './curves/chart.ts'
 import type { Curve, Point } from './curves/curve.ts'
 import { INSTANCES_CURVE } from './curves/instances.ts'
 import { REQUEST_CURVES } from './curves/requests.ts'
@@ -39,27 +40,29 @@ const { values } = parseArgs({
   },
 })
 const only = values.only?.split(',')
-const wanted = CURVES.filter(({ name }) => only?.includes(name) ?? true)
-if (values.help || wanted.length < (only?.length ?? 1)) {
+const selected = CURVES.filter(({ name }) => only?.includes(name) ?? true)
+if (values.help || selected.length < (only?.length ?? 1)) {
   process.stdout.write(HELP)
   process.exit(values.help ? 0 : 2)
 }
 const seconds = values.quick ? 1 : Number(values.seconds)
-const contenders = (isInstalled('etcd') ? ['muster', 'etcd'] : ['muster']).map(contender)
+const contenders = (isInstalled('etcd') ? ['muster', 'etcd'] : ['muster']).map(resolveContender)
 const workspace = new Workspace()
 const machine = describeMachine(contenders)
 mkdirSync(values.out, { recursive: true })
 
 const numbers: Record<string, object> = {}
-for (const curve of wanted) {
+for (const curve of selected) {
   const at = values.quick ? curve.quickAt : curve.at
   const rounds = contenders.map((): Point[][] => [])
   for (let round = 0; round < Number(values.rounds); round += 1) {
     const order = contenders.map((_, index) => index)
     if (round % 2 === 1) order.reverse()
-    for (const index of order) rounds[index]?.push(await measured(curve, at, index))
+    for (const index of order) rounds[index]?.push(await measureCurve(curve, at, index))
   }
-  const lines = contenders.map(({ label }, index): Line => ({ label, points: medians(at, rounds[index] ?? []) }))
+  const lines = contenders.map(
+    ({ label }, index): ContenderPoints => ({ label, points: medians(at, rounds[index] ?? []) }),
+  )
   writeFileSync(join(values.out, `${curve.name}.svg`), drawCurve(curve, at, lines))
   numbers[curve.name] = {
     axis: curve.axis,
@@ -67,13 +70,13 @@ for (const curve of wanted) {
     ...Object.fromEntries(lines.map(({ label, points }) => [label, points])),
   }
 }
-const facts = { ...machine, effort: `${values.rounds} rounds, ${seconds} s a point` }
-const all = wanted.length === CURVES.length
-const file = join(values.out, all ? 'numbers.json' : `numbers-${wanted.map(({ name }) => name).join('-')}.json`)
-writeFileSync(file, `${JSON.stringify({ ...facts, curves: numbers }, null, 1)}\n`)
+const metadata = { ...machine, effort: `${values.rounds} rounds, ${seconds} s a point` }
+const all = selected.length === CURVES.length
+const file = join(values.out, all ? 'numbers.json' : `numbers-${selected.map(({ name }) => name).join('-')}.json`)
+writeFileSync(file, `${JSON.stringify({ ...metadata, curves: numbers }, null, 1)}\n`)
 process.exit(0)
 
-async function measured(curve: Curve, at: readonly number[], index: number): Promise<Point[]> {
+async function measureCurve(curve: Curve, at: readonly number[], index: number): Promise<Point[]> {
   const subject = contenders[index]
   if (subject === undefined) throw new Error(`there is no contender ${index}`)
   const points: Point[] = []
@@ -84,21 +87,21 @@ async function measured(curve: Curve, at: readonly number[], index: number): Pro
       points.push(point)
     }
   } catch (error) {
-    // etcd may fail requests on its way to a million keys. What was measured until then still counts.
+    // etcd may fail requests before it reaches a million keys. Keep the points measured until then.
     if (subject.label !== 'etcd' || points.length === 0) throw error
     process.stderr.write(`${curve.name} ${at[points.length]} etcd: its line ends here: ${String(error)}\n`)
   }
   return points
 }
 
-/** Point by point the median of each number, rounded to what the method can tell. */
+/** The median of each value at each point, rounded to the precision of the measurement. */
 function medians(at: readonly number[], rounds: readonly (readonly Point[])[]): readonly Point[] {
-  const reached = Math.min(...rounds.map(({ length }) => length))
-  return at.slice(0, reached).map((_, place) => {
-    const ids = Object.keys(rounds[0]?.[place] ?? {})
+  const pointCount = Math.min(...rounds.map(({ length }) => length))
+  return at.slice(0, pointCount).map((_, pointIndex) => {
+    const ids = Object.keys(rounds[0]?.[pointIndex] ?? {})
     return Object.fromEntries(
       ids.map((id) => {
-        const value = median(rounds.map((points) => points[place]?.[id] ?? 0))
+        const value = median(rounds.map((points) => points[pointIndex]?.[id] ?? 0))
         return [id, Number(value.toPrecision(3))]
       }),
     )

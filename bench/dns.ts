@@ -1,10 +1,9 @@
 /**
- * `node bench/dns.ts [seconds]`: how many questions `muster dns` answers, and what one costs. The bound: 50 us of CPU time, which is 20,000 a
- * second on one core.
+ * `node bench/dns.ts [seconds]`: measures the throughput of `muster dns` and the CPU time per query. The target is at most 50 us of CPU
+ * time, which is 20,000 queries per second on one core.
  *
- * Prints for each kind of question answers a second, and CPU time of the server for each, all threads; and the same for a program that
- * sends every packet back as it came, which is what Node.js and the kernel take of it. The questions come from this process, over loopback, 100
- * under way at a time.
+ * For each kind of query it prints responses per second and the server's CPU time per query, over all threads. It also measures a UDP echo
+ * server, which shows the overhead of Node.js and the kernel. This process sends the queries over loopback, with 100 in flight at a time.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -13,21 +12,21 @@ import process from 'node:process'
 import type { RecordType } from 'dns-packet'
 import { startServer } from '../src/entry/server.ts'
 import { cpuMicros } from './cpu.ts'
-import { answered } from './dns-load.ts'
+import { runDnsLoad } from './dns-load.ts'
 
 const SERVICES = 200
 const INSTANCES = 10
 const WINDOW = 100
-const WARM_MS = 2_000
+const WARM_UP_MS = 2_000
 const seconds = Number(process.argv[2] ?? 5)
 
-interface Row {
+interface QueryCase {
   readonly title: string
   readonly type: RecordType
   readonly name: (at: number) => string
 }
 
-const ROWS: readonly Row[] = [
+const CASES: readonly QueryCase[] = [
   { title: `A, ${INSTANCES} addresses`, type: 'A', name: (at) => `s${at}.service.muster` },
   { title: `SRV, ${INSTANCES} instances with addresses`, type: 'SRV', name: (at) => `s${at}.service.muster` },
   { title: 'A, one instance by its tag', type: 'A', name: (at) => `i3.s${at}.service.muster` },
@@ -47,28 +46,33 @@ const ECHO = `
 const socket = require('node:dgram').createSocket('udp4')
 socket.on('message', (packet, { port, address }) => socket.send(packet, port, address, () => {}))
 socket.bind(0, '127.0.0.1', () => console.error('127.0.0.1:' + socket.address().port))`
-const [first] = ROWS
-await measure([MUSTER, '--endpoints', server.url, 'dns', '--listen', '127.0.0.1:0'], ROWS)
+const [first] = CASES
+await measure([MUSTER, '--endpoints', server.url, 'dns', '--listen', '127.0.0.1:0'], CASES)
 if (first !== undefined) await measure(['-e', ECHO], [{ ...first, title: 'the same packets, sent back' }])
 
-/** Starts a server that says its address, and asks it. */
-async function measure(words: readonly string[], rows: readonly Row[]): Promise<void> {
-  const child = spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'pipe'] })
+/** Starts a server that prints its address to stderr, and runs each case against it. */
+async function measure(args: readonly string[], cases: readonly QueryCase[]): Promise<void> {
+  const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] })
   try {
-    let said = ''
+    let stderr = ''
     const address = /127\.0\.0\.1:(\d+)/
-    while (!address.test(said)) said += (await once(child.stderr, 'data'))[0]
-    const port = Number(address.exec(said)?.[1])
-    for (const row of rows) {
-      const questions = Array.from({ length: SERVICES }, (_, at) => ({ type: row.type, name: row.name(at) }))
+    while (!address.test(stderr)) stderr += (await once(child.stderr, 'data'))[0]
+    const port = Number(address.exec(stderr)?.[1])
+    for (const queryCase of cases) {
+      const questions = Array.from({ length: SERVICES }, (_, at) => ({
+        type: queryCase.type,
+        name: queryCase.name(at),
+      }))
       const load = { port, questions, window: WINDOW }
-      await answered(load, WARM_MS)
+      await runDnsLoad(load, WARM_UP_MS)
       const pids = [child.pid as number]
       const [beganMs, before] = [performance.now(), cpuMicros(pids)]
-      const answers = await answered(load, seconds * 1000)
-      const rate = Math.round((answers * 1000) / (performance.now() - beganMs))
-      const cost = (cpuMicros(pids) - before) / answers
-      process.stdout.write(`${row.title}: ${rate.toLocaleString('en')} answers/s, ${cost.toFixed(1)} us of CPU each\n`)
+      const responses = await runDnsLoad(load, seconds * 1000)
+      const rate = Math.round((responses * 1000) / (performance.now() - beganMs))
+      const cost = (cpuMicros(pids) - before) / responses
+      process.stdout.write(
+        `${queryCase.title}: ${rate.toLocaleString('en')} answers/s, ${cost.toFixed(1)} us of CPU each\n`,
+      )
     }
   } finally {
     child.kill()

@@ -1,10 +1,10 @@
-/** A client of Node.js's inspector, as small as the profiler needs it: calls and their answers, no events. */
-import type { ClusterMember } from './cluster.ts'
+/** A minimal client of the Node.js inspector protocol, for profiling. It supports method calls but not events. */
+import type { BenchMember } from './cluster.ts'
 
-/** What Node.js is told so that a member can be looked into. */
-export const INSPECTED = ['--inspect=127.0.0.1:0'] as const
+/** The Node.js arguments that enable the inspector in a member. */
+export const INSPECTOR_ARGS = ['--inspect=127.0.0.1:0'] as const
 
-interface Answer {
+interface InspectorResponse {
   readonly id?: number
   readonly result?: unknown
   readonly error?: { readonly message: string }
@@ -13,14 +13,14 @@ interface Answer {
 /** One connection to the inspector of a process. */
 export class Inspector {
   readonly #socket: WebSocket
-  readonly #waiting = new Map<number, { resolve: (result: unknown) => void; reject: (error: Error) => void }>()
+  readonly #pendingCalls = new Map<number, { resolve: (result: unknown) => void; reject: (error: Error) => void }>()
   #calls = 0
 
   private constructor(socket: WebSocket) {
     this.#socket = socket
-    socket.addEventListener('message', ({ data }) => this.#receive(JSON.parse(String(data)) as Answer))
+    socket.addEventListener('message', ({ data }) => this.#receive(JSON.parse(String(data)) as InspectorResponse))
     socket.addEventListener('close', () => {
-      for (const { reject } of this.#waiting.values()) reject(new Error('the inspector closed the connection'))
+      for (const { reject } of this.#pendingCalls.values()) reject(new Error('the inspector closed the connection'))
     })
   }
 
@@ -33,18 +33,18 @@ export class Inspector {
     return new Inspector(socket)
   }
 
-  /** Looks into a member that was started as INSPECTED. */
-  static async of(member: ClusterMember): Promise<Inspector> {
+  /** Connects to a member that was started with `INSPECTOR_ARGS`. */
+  static async attach(member: BenchMember): Promise<Inspector> {
     const url = /^Debugger listening on (ws:\S+)/m.exec(member.errorOutput())?.[1]
     if (url === undefined) throw new Error(`${member.options.name} did not say where its inspector listens`)
     return Inspector.connect(url)
   }
 
-  /** Calls a method of the protocol and gives its result. */
+  /** Calls a method of the protocol and returns its result. */
   call(method: string, params: Readonly<Record<string, unknown>> = {}): Promise<unknown> {
     const id = ++this.#calls
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject })
+      this.#pendingCalls.set(id, { resolve, reject })
       this.#socket.send(JSON.stringify({ id, method, params }))
     })
   }
@@ -53,10 +53,10 @@ export class Inspector {
     this.#socket.close()
   }
 
-  #receive({ id, result, error }: Answer): void {
-    const call = id === undefined ? undefined : this.#waiting.get(id)
+  #receive({ id, result, error }: InspectorResponse): void {
+    const call = id === undefined ? undefined : this.#pendingCalls.get(id)
     if (id === undefined || call === undefined) return
-    this.#waiting.delete(id)
+    this.#pendingCalls.delete(id)
     if (error === undefined) call.resolve(result)
     else call.reject(new Error(error.message))
   }

@@ -1,6 +1,6 @@
-/** All rows, in the order in which they run: those that share a cluster first, those that kill it last. */
+/** Lists all benchmark jobs in the order in which they run. Jobs that share a cluster come first, and jobs that kill members come last. */
 
-import type { Job, Row, SiteJob } from './row.ts'
+import type { BenchRow, DeploymentJob, Job } from './row.ts'
 import { bulkJob } from './rows/bulk.ts'
 import { burstJob } from './rows/burst.ts'
 import { catalogJob } from './rows/catalog.ts'
@@ -17,8 +17,8 @@ import { transactionJob } from './rows/transactions.ts'
 import { ttlJob } from './rows/ttl.ts'
 import { watchJob } from './rows/watch.ts'
 
-/** What can be measured. */
-export const JOBS: readonly (Job | SiteJob)[] = [
+/** All benchmark jobs. */
+export const JOBS: readonly (Job | DeploymentJob)[] = [
   ...requestJobs,
   watchJob,
   ttlJob,
@@ -39,5 +39,5 @@ export const JOBS: readonly (Job | SiteJob)[] = [
   ...failoverJobs,
 ]
 
-/** The rows of all jobs. */
-export const ROWS: readonly Row[] = JOBS.flatMap((job) => job.rows)
+/** The rows of the results table, from all jobs. */
+export const ROWS: readonly BenchRow[] = JOBS.flatMap((job) => job.rows)

@@ -1,48 +1,48 @@
-/** What load is asked for and what comes back: shared by load.ts and the worker process. */
+/** The load generator's input and result types, shared by load.ts and the worker processes. */
 
-/** A load: so many connections, each with one request at a time. */
+/** A load to generate. Each connection sends one request at a time. */
 export interface LoadSpec {
-  /** Of one member, without a path. */
+  /** The URL of one member, without a path. */
   readonly url: string
-  /** `mixed`: nine GETs to a PUT. */
+  /** `mixed` sends nine GETs for each PUT. */
   readonly method: 'PUT' | 'GET' | 'mixed'
   readonly connections: number
   readonly seconds: number
-  /** Requests go to so many keys: at random, or in turn with `operationsMax`. 0: each names a new one. */
+  /** The number of distinct keys, chosen at random, or in sequence with `operationsMax`. With 0, each request uses a new key. */
   readonly keys: number
-  /** `flat`: `/v2/keys/bench/N`. `nested`: `/v2/keys/bulk/N/1000/N`, which only our worker can do. */
+  /** `flat` uses `/v2/keys/bench/N`. `nested` uses `/v2/keys/bulk/N/1000/N` and is supported only by load-worker.ts. */
   readonly layout: 'flat' | 'nested'
   readonly valueBytes: number
   /** Appended to each path; empty or beginning with `?`. */
   readonly query: string
-  /** The header of that name; missing: none is sent. */
+  /** The value of the Authorization header, if one is sent. */
   readonly authorization?: string
   /** The body of each PUT, instead of a value of `valueBytes`. */
   readonly form?: string
-  /** Each request has a connection of its own. */
+  /** Whether the connection is closed after each request. */
   readonly closes?: boolean
-  /** Ends after so many operations and not by the time. Only our worker can do this. */
+  /** Stops after this many operations instead of after `seconds`. Supported only by load-worker.ts. */
   readonly operationsMax?: number
 }
 
-/** What a load did. */
+/** The result of a load run. */
 export interface LoadResult {
   readonly operations: number
   readonly seconds: number
   readonly p50Ms: number
   readonly p99Ms: number
   readonly p999Ms: number
-  /** Answers of 400 and above, timeouts, and failures of connections. */
+  /** Responses with status 400 or above, timeouts and connection failures. */
   readonly errors: number
 }
 
 /** A load of prepared requests. */
 export interface ReplaySpec extends Pick<LoadSpec, 'url' | 'connections' | 'seconds'> {
-  /** Connections open at once, but the load and its seconds begin at this time of `Date.now`. */
+  /** The `Date.now` time at which the load starts and from which `seconds` counts. Connections are opened immediately. */
   readonly fromMs: number
 }
 
 export interface ReplayResult extends LoadResult {
-  /** Of all answers, with their heads. */
+  /** The total size of all responses, including headers. */
   readonly bytes: number
 }

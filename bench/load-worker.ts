@@ -1,15 +1,15 @@
 /**
- * Our load generator, a process of its own: closed loops on undici, one connection each. Used where wrk is missing, and
- * wherever a number of operations is asked for instead of a time. Prints one line of JSON.
+ * A load generator that runs as a separate process, with one closed request loop per undici connection. It is used when wrk is not
+ * installed, or when the load is a number of operations instead of a duration. Prints one line of JSON.
  */
 import { performance } from 'node:perf_hooks'
 import process from 'node:process'
 import { Client } from 'undici'
 import type { LoadResult, LoadSpec } from './load-spec.ts'
-import { FORM_HEADERS, fillerOf, formOf, REQUEST_MS_MAX } from './requests.ts'
+import { FORM_HEADERS, formOf, REQUEST_MS_MAX, randomValue } from './requests.ts'
 import { latenciesOf } from './statistics.ts'
 
-/** Keys of one directory where they are nested. */
+/** Keys per directory in the nested layout. */
 const KEYS_PER_DIRECTORY = 1000
 
 const spec = JSON.parse(process.argv[2] ?? '') as LoadSpec
@@ -32,16 +32,16 @@ const result: LoadResult = { operations: latenciesMs.length, seconds, ...latenci
 process.stdout.write(`${JSON.stringify(result)}\n`)
 
 async function loop(): Promise<void> {
-  // The members of a benchmark sign their own certificates.
+  // Benchmark members use self-signed certificates.
   const connect = { rejectUnauthorized: false }
   const client = new Client(spec.url, { headersTimeout: REQUEST_MS_MAX, bodyTimeout: REQUEST_MS_MAX, connect })
   while (mayStart()) {
     const sent = performance.now()
     try {
       const isWrite = spec.method === 'PUT' || (spec.method === 'mixed' && started % 10 === 0)
-      const answer = await client.request({ ...(isWrite ? nextWrite() : read), path: pathOf(started++) })
-      await answer.body.dump()
-      if (answer.statusCode >= 400) errors += 1
+      const response = await client.request({ ...(isWrite ? nextWrite() : read), path: pathOf(started++) })
+      await response.body.dump()
+      if (response.statusCode >= 400) errors += 1
       latenciesMs.push(performance.now() - sent)
     } catch {
       errors += 1
@@ -51,7 +51,7 @@ async function loop(): Promise<void> {
 }
 
 function nextWrite(): typeof write & { readonly body: string } {
-  return { ...write, body: spec.form ?? formOf(fillerOf(spec.valueBytes)) }
+  return { ...write, body: spec.form ?? formOf(randomValue(spec.valueBytes)) }
 }
 
 function mayStart(): boolean {

@@ -1,6 +1,6 @@
 /**
- * Load from a process of its own: wrk where it is installed, else a worker of ours. Owns the choice and the reading of
- * their results; the workers are load-worker.ts and replay-worker.ts, and wrk's scripts are in wrk/.
+ * Runs a load generator in a separate process and parses its result. Uses wrk with the scripts in wrk/ if it is installed, and otherwise
+ * load-worker.ts or replay-worker.ts.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,26 +9,26 @@ import { isInstalled } from './contenders.ts'
 import type { LoadResult, LoadSpec, ReplayResult, ReplaySpec } from './load-spec.ts'
 import type { Workspace } from './workspace.ts'
 
-/** wrk counts whole seconds. */
+/** wrk accepts only whole seconds. */
 const WRK_SECONDS_MIN = 1
 
-/** Which generator this machine gets, as the table names it. */
+/** The name of the load generator used on this machine, for the report. */
 export function generatorName(): string {
   return isInstalled('wrk') ? 'wrk' : 'undici'
 }
 
 /**
- * Puts load on one member and waits until it is over.
+ * Runs a load against one member and waits until it finishes.
  *
- * @throws Error when the generator ends without a result.
+ * @throws Error if the generator exits without a result.
  */
 export async function runLoad(workspace: Workspace, spec: LoadSpec): Promise<LoadResult> {
   const useWrk = spec.operationsMax === undefined && isInstalled('wrk')
   const [file, args] = useWrk ? ['wrk', wrkArguments(spec)] : [process.execPath, workerArguments(spec)]
-  return resultOf(workspace, file, args)
+  return runGenerator(workspace, file, args)
 }
 
-/** The same with prepared requests. Each group has an equal share of the connections to itself, and is sent in turn. */
+/** Runs a load of prepared requests. Each group gets an equal share of the connections, and its requests are sent in sequence. */
 export function runReplay(
   workspace: Workspace,
   spec: ReplaySpec,
@@ -43,13 +43,13 @@ export function runReplay(
   if (isInstalled('wrk')) {
     const seconds = spec.seconds + Math.max(0, spec.fromMs - Date.now()) / 1000
     const flags = wrkFlags({ ...spec, seconds }, 'replay.lua', files.length)
-    return resultOf(workspace, 'wrk', [...flags, String(spec.fromMs), ...files])
+    return runGenerator(workspace, 'wrk', [...flags, String(spec.fromMs), ...files])
   }
   const worker = join(import.meta.dirname, 'replay-worker.ts')
-  return resultOf(workspace, process.execPath, [worker, JSON.stringify(spec), ...files])
+  return runGenerator(workspace, process.execPath, [worker, JSON.stringify(spec), ...files])
 }
 
-async function resultOf<Result>(workspace: Workspace, file: string, args: readonly string[]): Promise<Result> {
+async function runGenerator<Result>(workspace: Workspace, file: string, args: readonly string[]): Promise<Result> {
   const child = workspace.spawn(file, args, { output: 'capture' })
   let text = ''
   child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
@@ -63,8 +63,8 @@ async function resultOf<Result>(workspace: Workspace, file: string, args: readon
 
 function wrkArguments(spec: LoadSpec): readonly string[] {
   const { method, keys, valueBytes, query, authorization = '', form = '', closes } = spec
-  const own = [method, keys, valueBytes, query, authorization, form, closes ? 'close' : ''].map(String)
-  return [...wrkFlags(spec, 'keys.lua', 1), ...own]
+  const scriptArgs = [method, keys, valueBytes, query, authorization, form, closes ? 'close' : ''].map(String)
+  return [...wrkFlags(spec, 'keys.lua', 1), ...scriptArgs]
 }
 
 function wrkFlags(spec: LoadSpec | ReplaySpec, scriptName: string, threads: number): readonly string[] {

@@ -1,11 +1,11 @@
-/** What the numbers were measured on: without it they mean nothing. */
+/** Describes the machine and the software versions, which are needed to interpret the results. */
 import { readFileSync } from 'node:fs'
 import { cpus, loadavg, release, totalmem } from 'node:os'
 import process from 'node:process'
 import type { Contender } from './contenders.ts'
 import { generatorName } from './load.ts'
 
-/** The facts, in the order in which they are printed. */
+/** Returns the description as labelled values, in the order in which they are printed. */
 export function describeMachine(contenders: readonly Contender[]): Readonly<Record<string, string>> {
   const [first] = cpus()
   const cores = cpus().length

@@ -1,7 +1,9 @@
 /**
- * How many keys fit into so much memory, and what members really take then. It checks the sizing in `docs/capacity.md`.
+ * Measures how many keys fit into a given amount of memory, and how much memory the members then use. It verifies the sizing in
+ * `docs/capacity.md`.
  *
- * `npm run build && node bench/memory-limit.ts [MIB [SHAPE …]]`, on Linux. Leaves the steps to `tests/support/memory-trial.ts`.
+ * Usage, on Linux: `npm run build && node bench/memory-limit.ts [MIB [SHAPE …]]`. The steps are implemented in
+ * `tests/support/memory-trial.ts`.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -11,13 +13,13 @@ import { SHAPES } from '../tests/support/key-shapes.ts'
 import { runMemoryTrial } from '../tests/support/memory-trial.ts'
 
 const MIB = 2 ** 20
-const [memory = '1024', ...wanted] = process.argv.slice(2)
+const [memory = '1024', ...selected] = process.argv.slice(2)
 
 console.log(
   '| Shape | Keys | Store, MiB | Peak while filling | on every route | with a snapshot | at a restart | Lost terms |\n|---|---:|---:|---:|---:|---:|---:|---:|',
 )
 for (const [name, shape] of Object.entries(SHAPES)) {
-  if (wanted.length > 0 && !wanted.includes(name)) continue
+  if (selected.length > 0 && !selected.includes(name)) continue
   const folder = await mkdtemp(join(tmpdir(), 'muster-bench-'))
   try {
     const { keys, storeBytes, peakBytes, lostTerms } = await runMemoryTrial(folder, Number(memory) * MIB, shape)

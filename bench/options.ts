@@ -1,26 +1,29 @@
-/** The command line of the benchmark: what may be asked for, and how much effort that means. */
+/** Parses the benchmark's command line, and defines the default durations and sizes. */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { isInstalled } from './contenders.ts'
 import type { Effort } from './row.ts'
 
-/** What one run does. */
+/** The options of one benchmark run. */
 export interface BenchOptions {
-  /** Names of contenders, the one whose goals are checked first. */
+  /** The names of the contenders. Goals are checked for the first one. */
   readonly contenders: readonly string[]
   readonly rounds: number
   readonly effort: Effort
-  readonly wanted: ReadonlySet<string>
+  readonly selectedRows: ReadonlySet<string>
   /** Whether the run only checks that every row works. */
   readonly quick: boolean
   readonly jsonFile: string | undefined
 }
 
 export const FLEET_GOAL = 100_000
-/** The agents run beside the members. With many more instances, the two starve each other and the row gives no numbers. */
+/**
+ * Instances per core. The agents run on the same machine as the members. With many more instances, they starve each other of CPU and the
+ * benchmark produces no result.
+ */
 const FLEET_PER_CORE = 15_000
 
-/** What a measurement takes. */
+/** The durations and sizes of a full run. */
 export const FULL_EFFORT: Effort = {
   seconds: 5,
   warmUpSeconds: 3,
@@ -34,7 +37,7 @@ export const FULL_EFFORT: Effort = {
   failovers: 2,
 }
 
-/** Enough to see that every row works. */
+/** The durations and sizes for `--quick`, which only checks that every benchmark works. */
 const QUICK_EFFORT: Effort = {
   seconds: 1,
   warmUpSeconds: 1,
@@ -49,7 +52,7 @@ const QUICK_EFFORT: Effort = {
 
 const ROUNDS_MAX = 1000
 const SECONDS_MAX = 600
-/** Each agent has a token, and a cluster holds 50,000. */
+/** Each agent has a token, and a cluster holds at most 50,000 tokens. */
 const FLEET_THOUSANDS_MAX = 490
 const FLEET_SECONDS_MAX = 86_400
 
@@ -69,11 +72,11 @@ export const HELP = `npm run bench -- [options]
 `
 
 /**
- * Reads the command line.
+ * Parses the command line.
  *
- * @throws Error with one sentence when it cannot be read.
+ * @throws Error with a one-sentence message if the command line is invalid.
  */
-export function readOptions(args: readonly string[], rowNames: readonly string[]): BenchOptions | 'help' | 'list' {
+export function parseOptions(args: readonly string[], rowNames: readonly string[]): BenchOptions | 'help' | 'list' {
   const { values } = parseArgs({
     args: [...args],
     options: {
@@ -93,37 +96,43 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
   if (values.help) return 'help'
   if (values.list) return 'list'
   const { quick } = values
-  const usual = quick ? QUICK_EFFORT : FULL_EFFORT
-  const seconds = wholeNumber('--seconds', values.seconds ?? String(usual.seconds), SECONDS_MAX)
-  const fleetSeconds = wholeNumber(
+  const defaults = quick ? QUICK_EFFORT : FULL_EFFORT
+  const seconds = parsePositiveInteger('--seconds', values.seconds ?? String(defaults.seconds), SECONDS_MAX)
+  const fleetSeconds = parsePositiveInteger(
     '--fleet-seconds',
-    values['fleet-seconds'] ?? String(usual.fleetSeconds),
+    values['fleet-seconds'] ?? String(defaults.fleetSeconds),
     FLEET_SECONDS_MAX,
   )
   const fleetInstances =
-    1000 * wholeNumber('--fleet', values.fleet ?? String(usual.fleetInstances / 1000), FLEET_THOUSANDS_MAX)
+    1000 * parsePositiveInteger('--fleet', values.fleet ?? String(defaults.fleetInstances / 1000), FLEET_THOUSANDS_MAX)
   const against = values.against ?? (isInstalled('etcd') ? 'etcd' : 'none')
   return {
     contenders: against === 'none' ? [values.subject] : [values.subject, against],
-    rounds: wholeNumber('--rounds', values.rounds ?? (quick ? '1' : '3'), ROUNDS_MAX),
-    effort: { ...usual, seconds, fleetInstances, fleetSeconds, warmUpSeconds: Math.min(usual.warmUpSeconds, seconds) },
-    wanted: wantedRows(values.only, rowNames),
+    rounds: parsePositiveInteger('--rounds', values.rounds ?? (quick ? '1' : '3'), ROUNDS_MAX),
+    effort: {
+      ...defaults,
+      seconds,
+      fleetInstances,
+      fleetSeconds,
+      warmUpSeconds: Math.min(defaults.warmUpSeconds, seconds),
+    },
+    selectedRows: selectRows(values.only, rowNames),
     quick,
     jsonFile: values.json,
   }
 }
 
-function wantedRows(only: string | undefined, rowNames: readonly string[]): ReadonlySet<string> {
-  const wanted = only === undefined ? rowNames : only.split(',').map((name) => name.trim())
-  const unknown = wanted.filter((name) => !rowNames.includes(name))
+function selectRows(only: string | undefined, rowNames: readonly string[]): ReadonlySet<string> {
+  const selectedRows = only === undefined ? rowNames : only.split(',').map((name) => name.trim())
+  const unknown = selectedRows.filter((name) => !rowNames.includes(name))
   if (unknown.length > 0) throw new Error(`no row is called ${unknown.join(', ')}; there are ${rowNames.join(', ')}`)
-  return new Set(wanted)
+  return new Set(selectedRows)
 }
 
-function wholeNumber(flag: string, text: string, most: number): number {
+function parsePositiveInteger(flag: string, text: string, max: number): number {
   const number = Number(text)
-  if (!Number.isInteger(number) || number < 1 || number > most) {
-    throw new Error(`${flag} takes a whole number from 1 to ${most}, not ${text}`)
+  if (!Number.isInteger(number) || number < 1 || number > max) {
+    throw new Error(`${flag} takes a whole number from 1 to ${max}, not ${text}`)
   }
   return number
 }

@@ -1,4 +1,4 @@
-/** A CPU profile as text: the functions with the most time of their own, and the sums by file and package. */
+/** Formats a CPU profile as text: the functions with the most self time, and totals by file and package. */
 import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -13,14 +13,14 @@ export interface CpuProfile {
       readonly lineNumber: number
     }
   }[]
-  /** Node of each sample, and the time since the sample before. */
+  /** The node id of each sample, and the time since the previous sample. */
   readonly samples: readonly number[]
   readonly timeDeltas: readonly number[]
 }
 
 const IDLE = '(idle)'
 
-/** Renders the `top` functions and files. Shares are of the time in which the thread was not idle. */
+/** Renders the `top` functions and files. Percentages are relative to the time in which the thread was not idle. */
 export function renderProfile(profile: CpuProfile, root: string, top: number): string {
   const selfMicros = new Map<number, number>()
   profile.samples.forEach((id, at) => {
@@ -41,25 +41,25 @@ export function renderProfile(profile: CpuProfile, root: string, top: number): s
       continue
     }
     busy += micros
-    const place = placeOf(callFrame.url, root)
+    const location = locationOf(callFrame.url, root)
     const name = nameOf(callFrame, root)
-    // What is built in has no place of its own: who called it says more.
-    const label = place === '' && !name.startsWith('(') ? `${name}  called by ${callers.get(id) ?? '?'}` : name
+    // A built-in function has no source location, so its caller is shown instead.
+    const label = location === '' && !name.startsWith('(') ? `${name}  called by ${callers.get(id) ?? '?'}` : name
     functions.set(label, (functions.get(label) ?? 0) + micros)
-    const file = place === '' ? `built in: ${name}` : groupOf(place)
+    const file = location === '' ? `built in: ${name}` : groupOf(location)
     files.set(file, (files.get(file) ?? 0) + micros)
   }
   const share = ((100 * busy) / Math.max(1, busy + idle)).toFixed(0)
   return [
     `the thread was busy for ${share} % of ${((busy + idle) / 1e6).toFixed(1)} s`,
     '\nown time by function',
-    ...ranked(functions, busy, top),
+    ...formatRanking(functions, busy, top),
     '\nown time by file or package',
-    ...ranked(files, busy, top),
+    ...formatRanking(files, busy, top),
   ].join('\n')
 }
 
-function ranked(sums: ReadonlyMap<string, number>, total: number, top: number): readonly string[] {
+function formatRanking(sums: ReadonlyMap<string, number>, total: number, top: number): readonly string[] {
   const sorted = [...sums].sort(([, a], [, b]) => b - a).slice(0, top)
   return sorted.map(([name, micros]) => {
     const percent = ((100 * micros) / Math.max(1, total)).toFixed(1)
@@ -69,19 +69,19 @@ function ranked(sums: ReadonlyMap<string, number>, total: number, top: number): 
 
 type CallFrame = CpuProfile['nodes'][number]['callFrame']
 
-/** `name  place:line`; `name` for what is built in, and V8's own `(program)` and the like as they are. */
+/** Formats a frame as `name  file:line`. Built-in functions and V8's pseudo-frames such as `(program)` have only a name. */
 function nameOf({ functionName, url, lineNumber }: CallFrame, root: string): string {
   const name = functionName === '' ? 'anonymous' : functionName
-  return url === '' ? name : `${name}  ${placeOf(url, root)}:${lineNumber + 1}`
+  return url === '' ? name : `${name}  ${locationOf(url, root)}:${lineNumber + 1}`
 }
 
-function placeOf(url: string, root: string): string {
+function locationOf(url: string, root: string): string {
   return url.startsWith('file:') ? relative(root, fileURLToPath(url)) : url
 }
 
-/** Files of ours stay files; those of a package or of Node.js are summed up. */
-function groupOf(place: string): string {
-  const inPackage = /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(place)
+/** Project files are listed individually. Files of an npm package are grouped by package, and those of Node.js by module. */
+function groupOf(location: string): string {
+  const inPackage = /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(location)
   if (inPackage !== null) return `package ${inPackage[1]}`
-  return place.startsWith('node:') ? `Node.js ${place}` : place
+  return location.startsWith('node:') ? `Node.js ${location}` : location
 }

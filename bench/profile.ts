@@ -1,21 +1,21 @@
 /**
- * `node bench/profile.ts ROW`: one row against muster, with V8's sampling profiler on the leader (or on a follower) while the
- * load runs, and then the functions that cost most, by their own time.
+ * `node bench/profile.ts ROW`: runs one benchmark against muster with V8's sampling profiler on the leader (or a follower), and prints the
+ * functions with the most self time.
  *
- * The profiler is switched on through the inspector and not by --cpu-prof, so that start-up and warm-up stay out of the
- * profile, and so that it runs in one member only: which one leads is known after the start.
+ * The profiler is enabled through the inspector instead of --cpu-prof. This keeps start-up and warm-up out of the profile, and allows
+ * profiling only the leader, which is not known before the start.
  */
 import { writeFileSync } from 'node:fs'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
-import { Cluster } from './cluster.ts'
-import { type Contender, contender, ROOT } from './contenders.ts'
-import { startSite } from './discovery/sites.ts'
-import { INSPECTED, Inspector } from './inspector.ts'
+import { BenchCluster } from './cluster.ts'
+import { type Contender, ROOT, resolveContender } from './contenders.ts'
+import { startDeployment } from './discovery/deployments.ts'
+import { INSPECTOR_ARGS, Inspector } from './inspector.ts'
 import { JOBS } from './jobs.ts'
 import { FULL_EFFORT } from './options.ts'
 import { type CpuProfile, renderProfile } from './profile-table.ts'
-import type { Effort, Job, Sample, SiteJob } from './row.ts'
+import type { BenchSample, DeploymentJob, Effort, Job } from './row.ts'
 import { Workspace } from './workspace.ts'
 
 const SAMPLE_MICROS = 200
@@ -41,18 +41,18 @@ if (job === undefined || (values.on !== 'leader' && values.on !== 'follower')) {
 }
 
 const workspace = new Workspace()
-const subject = contender(values.subject)
-const inspected: Contender = { ...subject, command: (options) => subject.command(options, INSPECTED) }
-const site = 'site' in job ? await startSite(job.site, inspected, workspace) : undefined
-const cluster = site?.cluster ?? (await Cluster.start(inspected, workspace))
-// The follower that the rows use is the first one.
+const subject = resolveContender(values.subject)
+const inspected: Contender = { ...subject, command: (options) => subject.command(options, INSPECTOR_ARGS) }
+const deployment = 'site' in job ? await startDeployment(job.site, inspected, workspace) : undefined
+const cluster = deployment?.cluster ?? (await BenchCluster.start(inspected, workspace))
+// The benchmarks that use a follower use the first one.
 const member = values.on === 'leader' ? await cluster.leader() : (await cluster.followers())[0]
 if (member === undefined) throw new Error('the cluster has no follower')
 const effort: Effort = { ...FULL_EFFORT, seconds: Number(values.seconds) }
-const inspector = await Inspector.of(member)
+const inspector = await Inspector.attach(member)
 await inspector.call('Profiler.enable')
 await inspector.call('Profiler.setSamplingInterval', { interval: SAMPLE_MICROS })
-const samples = await ('site' in job ? runAtSite(job) : run(job))
+const samples = await ('site' in job ? runDeploymentJob(job) : run(job))
 const { profile } = (await inspector.call('Profiler.stop')) as { readonly profile: CpuProfile }
 inspector.close()
 await cluster.stop()
@@ -69,15 +69,15 @@ async function startProfiler(): Promise<void> {
   await inspector.call('Profiler.start')
 }
 
-async function run(one: Job): Promise<readonly Sample[]> {
+async function run(one: Job): Promise<readonly BenchSample[]> {
   const runFor = (seconds: number) =>
-    one.run({ cluster, workspace, effort: { ...effort, seconds, warmUpSeconds: 1 }, wanted: new Set([rowName]) })
+    one.run({ cluster, workspace, effort: { ...effort, seconds, warmUpSeconds: 1 }, selectedRows: new Set([rowName]) })
   await runFor(2)
   await startProfiler()
   return runFor(effort.seconds)
 }
 
-async function runAtSite({ measure }: SiteJob): Promise<readonly Sample[]> {
-  if (site === undefined) throw new Error(`${subject.label} cannot run this row`)
-  return [{ row: rowName, values: await measure({ site, workspace, effort, onWarm: startProfiler }), errors: [] }]
+async function runDeploymentJob({ measure }: DeploymentJob): Promise<readonly BenchSample[]> {
+  if (deployment === undefined) throw new Error(`${subject.label} cannot run this row`)
+  return [{ row: rowName, values: await measure({ deployment, workspace, effort, onWarm: startProfiler }), errors: [] }]
 }

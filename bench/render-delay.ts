@@ -1,4 +1,7 @@
-/** `node bench/render-delay.ts`: how long a change takes from a member into a file of `muster render`. The goal: 100 ms at the median. */
+/**
+ * `node bench/render-delay.ts`: measures how long a change to a key takes to reach a file written by `muster render`. The goal is a median
+ * of 100 ms.
+ */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
@@ -9,8 +12,8 @@ import { percentile } from './statistics.ts'
 import { Workspace } from './workspace.ts'
 
 const CHANGES = 9
-/** Longer than the agent's longest wait, so that each change comes alone. */
-const REST_MS = 1_100
+/** Longer than the agent's longest wait, so that each change is rendered separately. */
+const PAUSE_MS = 1_100
 const CHANGE_MS_MAX = 15_000
 
 await using server = await startServer()
@@ -20,7 +23,7 @@ const folder = workspace.folder('confd')
 const out = join(folder, 'out')
 
 /** Milliseconds from before the write until the file has the value. */
-async function change(value: string): Promise<number> {
+async function timeChange(value: string): Promise<number> {
   const beganMs = performance.now()
   await client.set('/n', value)
   while (!existsSync(out) || readFileSync(out, 'utf8') !== value) {
@@ -37,14 +40,14 @@ try {
   writeFileSync(join(folder, 'conf.d/a.toml'), `[template]\nsrc = "a.tmpl"\ndest = "${out}"\nkeys = ["/"]\n`)
   const args = [join(ROOT, 'bin/muster.ts'), 'render', '--confdir', folder, '--endpoints', server.url]
   workspace.spawn(process.execPath, args, { output: 'drop', errorFile: join(folder, 'errors') })
-  await change('first')
-  const tookMs: number[] = []
+  await timeChange('first')
+  const delaysMs: number[] = []
   for (let n = 0; n < CHANGES; n += 1) {
-    await sleep(REST_MS)
-    tookMs.push(await change(String(n)))
+    await sleep(PAUSE_MS)
+    delaysMs.push(await timeChange(String(n)))
   }
-  tookMs.sort((a, b) => a - b)
-  console.log(`median ${percentile(tookMs, 50).toFixed(0)} ms, worst ${percentile(tookMs, 100).toFixed(0)} ms`)
+  delaysMs.sort((a, b) => a - b)
+  console.log(`median ${percentile(delaysMs, 50).toFixed(0)} ms, worst ${percentile(delaysMs, 100).toFixed(0)} ms`)
 } finally {
   workspace.close()
 }

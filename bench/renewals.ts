@@ -1,36 +1,36 @@
 /**
- * `node bench/renewals.ts [seconds] [system]`: what it costs three servers to keep one instance registered, for each renewal.
+ * `node bench/renewals.ts [seconds] [system]`: measures the CPU time that three servers spend on one renewal of a service instance.
  *
- * Each system gets 10,000 instances on 1,000 agents, which renew every 10 s, without TLS and logins. Each agent has one connection, and
- * they are spread over the servers. Consul gets a tenth of them, ten times as often: an agent of its own takes many minutes to register
- * thousands. Needs `etcd` and `consul` on the PATH.
+ * Each system gets 10,000 instances on 1,000 agents, which renew every 10 s, without TLS or auth. Each agent has one connection, and the
+ * agents are spread over the servers. Consul gets a tenth of the instances, renewed ten times as often, because a Consul agent takes many
+ * minutes to register thousands. Needs `etcd` and `consul` on the PATH.
  */
 
 import { once } from 'node:events'
 import { connect } from 'node:http2'
 import process from 'node:process'
-import { setTimeout as rest } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from 'undici'
 import { keysOf, type PlacedKey } from '../src/catalog/layouts/keys.ts'
 import { makeInstance } from '../src/catalog/record.ts'
-import { Cluster } from './cluster.ts'
-import { type Servers, startConsul } from './consul.ts'
-import { contender } from './contenders.ts'
+import { BenchCluster } from './cluster.ts'
+import { type RunningServers, startConsul } from './consul.ts'
+import { resolveContender } from './contenders.ts'
 import { cpuMicros } from './cpu.ts'
 import { FORM_HEADERS } from './requests.ts'
 import { Workspace } from './workspace.ts'
 
 const AGENTS = 1000
 const PER_AGENT = 10
-/** Between two renewals of any agents. */
+/** The interval between the renewals of consecutive agents. */
 const STEP_MS = 10
 const WARM_UP_MS = 10_000
-/** Longer than registering all of them takes. It changes nothing about the cost of a renewal. */
+/** Longer than it takes to register all instances. The TTL does not affect the cost of a renewal. */
 const TTL_S = 600
 const seconds = Number(process.argv[2] ?? 30)
 const workspace = new Workspace()
 
-/** Registers the instances of one agent. @returns what renews them all. */
+/** Registers the instances of one agent. @returns A function that renews all of them. */
 type Register = (url: string, ids: readonly number[]) => Promise<() => Promise<void>>
 
 function keysAndValues(at: number): readonly PlacedKey[] {
@@ -38,8 +38,8 @@ function keysAndValues(at: number): readonly PlacedKey[] {
   return keysOf(instance, ['registrator'], { prefix: '/services', domain: '', exposedPort: instance.port })
 }
 
-/** @param renewAll Whether the agent has muster's request. Otherwise it refreshes each key. */
-const byKeys =
+/** @param renewAll Whether to use muster's batch renewal request. Otherwise each key is refreshed separately. */
+const registerWithKeys =
   (renewAll: boolean): Register =>
   async (url, ids) => {
     const send = senderTo(url)
@@ -54,8 +54,8 @@ const byKeys =
   }
 
 /** One lease for each instance, renewed over one gRPC stream for each agent. Keys on a lease add nothing to a renewal. */
-const byLeases: Register = async (url, ids) => {
-  // Protobuf needs no more than three bytes for these, and 0 would mean "choose one".
+const registerWithLeases: Register = async (url, ids) => {
+  // The offset makes each lease id a three-byte protobuf varint, and avoids id 0, which would let etcd choose the id.
   const messages = ids
     .map((id) => id + 2 ** 14)
     .map((id) => [0x08, 0x80 | (id & 0x7f), 0x80 | ((id >> 7) & 0x7f), id >> 14])
@@ -74,16 +74,16 @@ const byLeases: Register = async (url, ids) => {
   return async () => {
     for (const message of messages) {
       stream.write(Buffer.from([0, 0, 0, 0, message.length, ...message]))
-      const [answer] = (await once(stream, 'data')) as [Buffer]
-      // It ends with the TTL, which an unknown lease does not have.
-      if (!answer.subarray(-3).equals(Buffer.from([0x18, 0x80 | (TTL_S & 0x7f), TTL_S >> 7])))
+      const [response] = (await once(stream, 'data')) as [Buffer]
+      // The response ends with the TTL, unless the lease is unknown.
+      if (!response.subarray(-3).equals(Buffer.from([0x18, 0x80 | (TTL_S & 0x7f), TTL_S >> 7])))
         throw new Error('a lease was not renewed')
     }
   }
 }
 
-/** A TTL check for each instance, at the server that stands in for its agent. */
-const byChecks: Register = async (url, ids) => {
+/** One TTL check for each instance, registered with a Consul server that acts as its agent. */
+const registerWithChecks: Register = async (url, ids) => {
   const send = senderTo(url)
   for (const id of ids) {
     const service = { ID: `i${id}`, Name: `s${id % 100}`, Port: 80, Check: { TTL: `${TTL_S}s`, Status: 'passing' } }
@@ -94,11 +94,11 @@ const byChecks: Register = async (url, ids) => {
   }
 }
 
-const SYSTEMS: Readonly<Record<string, readonly [() => Promise<Servers>, Register, agents?: number]>> = {
-  'muster, one request for each agent': [() => startKeys('muster'), byKeys(true)],
-  'etcd v2, a refresh for each of two keys': [() => startKeys('etcd'), byKeys(false)],
-  'etcd v3, a lease for each instance': [() => startKeys('etcd'), byLeases],
-  'Consul, a TTL check for each instance': [() => startConsul(workspace, 3), byChecks, AGENTS / 10],
+const SYSTEMS: Readonly<Record<string, readonly [() => Promise<RunningServers>, Register, agents?: number]>> = {
+  'muster, one request for each agent': [() => startCluster('muster'), registerWithKeys(true)],
+  'etcd v2, a refresh for each of two keys': [() => startCluster('etcd'), registerWithKeys(false)],
+  'etcd v3, a lease for each instance': [() => startCluster('etcd'), registerWithLeases],
+  'Consul, a TTL check for each instance': [() => startConsul(workspace, 3), registerWithChecks, AGENTS / 10],
 }
 
 for (const [title, [start, register, agents = AGENTS]] of Object.entries(SYSTEMS)) {
@@ -127,7 +127,7 @@ async function renewFor(renewers: readonly (() => Promise<void>)[], rounds: numb
   const fromMs = performance.now()
   const running = renewers.map(async (renew, at) => {
     for (let round = 0; round < rounds; round += 1) {
-      await rest(Math.max(0, fromMs + (round * renewers.length + at) * STEP_MS - performance.now()))
+      await sleep(Math.max(0, fromMs + (round * renewers.length + at) * STEP_MS - performance.now()))
       await renew()
     }
   })
@@ -137,13 +137,13 @@ async function renewFor(renewers: readonly (() => Promise<void>)[], rounds: numb
 function senderTo(url: string): (method: 'PUT' | 'POST', path: string, body: string) => Promise<void> {
   const client = new Client(url, { keepAliveTimeout: 600_000 })
   return async (method, path, body) => {
-    const answer = await client.request({ method, path, body, headers: FORM_HEADERS })
-    const text = await answer.body.text()
-    if (answer.statusCode >= 300 || text.includes('errorCode')) throw new Error(`${path}: ${text}`)
+    const response = await client.request({ method, path, body, headers: FORM_HEADERS })
+    const text = await response.body.text()
+    if (response.statusCode >= 300 || text.includes('errorCode')) throw new Error(`${path}: ${text}`)
   }
 }
 
-async function startKeys(name: string): Promise<Servers> {
-  const cluster = await Cluster.start(contender(name), workspace)
+async function startCluster(name: string): Promise<RunningServers> {
+  const cluster = await BenchCluster.start(resolveContender(name), workspace)
   return { urls: cluster.members.map(({ clientUrl }) => clientUrl), pids: cluster.pids, stop: () => cluster.stop() }
 }

@@ -1,8 +1,8 @@
-/** Sends prepared requests where wrk is missing, as wrk/replay.lua does. Prints one line of JSON. */
+/** Sends prepared requests, like wrk/replay.lua, when wrk is not installed. Prints one line of JSON. */
 import { readFileSync } from 'node:fs'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Connection } from './clients/connection.ts'
+import { RawConnection } from './clients/connection.ts'
 import type { ReplayResult, ReplaySpec } from './load-spec.ts'
 import { latenciesOf } from './statistics.ts'
 
@@ -13,20 +13,22 @@ const latenciesMs: number[] = []
 let [errors, bytes] = [0, 0]
 
 const begin = performance.now() + Math.max(0, spec.fromMs - Date.now())
-const each = Math.floor(spec.connections / groups.length)
-await Promise.all(groups.flatMap((group) => Array.from({ length: each }, () => loop(group).catch(() => errors++))))
+const connectionsPerGroup = Math.floor(spec.connections / groups.length)
+await Promise.all(
+  groups.flatMap((group) => Array.from({ length: connectionsPerGroup }, () => loop(group).catch(() => errors++))),
+)
 const seconds = (performance.now() - begin) / 1000
 const result: ReplayResult = { operations: latenciesMs.length, seconds, ...latenciesOf(latenciesMs), errors, bytes }
 process.stdout.write(`${JSON.stringify(result)}\n`)
 
 async function loop(group: (typeof groups)[number]): Promise<void> {
-  using connection = new Connection(spec.url)
+  using connection = new RawConnection(spec.url)
   await sleep(Math.max(0, begin - performance.now()))
   while (performance.now() < begin + spec.seconds * 1000) {
     const sentMs = performance.now()
-    const answer = await connection.send(group.requests[group.sent++ % group.requests.length] as string)
+    const response = await connection.send(group.requests[group.sent++ % group.requests.length] as string)
     latenciesMs.push(performance.now() - sentMs)
-    bytes += answer.bytes
-    if (answer.status >= 400) errors += 1
+    bytes += response.bytes
+    if (response.status >= 400) errors += 1
   }
 }

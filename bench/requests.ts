@@ -1,10 +1,10 @@
 /**
- * Single requests of the benchmark's own process: small, patient, and never what is being measured by rate.
+ * Helpers for single HTTP requests from the benchmark's own process. They have long timeouts and are never used to measure throughput.
  */
 import { randomBytes } from 'node:crypto'
 import { Agent, type Dispatcher, request } from 'undici'
 
-/** Longer than etcd's own 7 s, so that its answer is seen and not our timeout. Milliseconds. */
+/** Longer than etcd's own 7 s timeout, so that etcd's error response arrives before the client times out. */
 export const REQUEST_MS_MAX = 10_000
 
 const agent = new Agent({ headersTimeout: REQUEST_MS_MAX, bodyTimeout: REQUEST_MS_MAX, connectTimeout: REQUEST_MS_MAX })
@@ -14,45 +14,45 @@ export function formOf(value: string, ttlSeconds?: number): string {
   return ttlSeconds === undefined ? `value=${value}` : `value=${value}&ttl=${ttlSeconds}`
 }
 
-/** Headers of a form. */
+/** The headers of a form-encoded request. */
 export const FORM_HEADERS = { 'content-type': 'application/x-www-form-urlencoded' } as const
 
-/** Sets a key and gives the status. @throws Error when there was no answer. */
+/** Sets a key and returns the HTTP status. @throws Error if there is no response. */
 export async function put(
   url: string,
   value: string,
   ttlSeconds?: number,
   dispatcher: Dispatcher = agent,
 ): Promise<number> {
-  const answer = await request(url, {
+  const response = await request(url, {
     method: 'PUT',
     headers: FORM_HEADERS,
     body: formOf(value, ttlSeconds),
     dispatcher,
   })
-  await answer.body.dump()
-  return answer.statusCode
+  await response.body.dump()
+  return response.statusCode
 }
 
-/** Reads an address. @throws Error when there was no answer. */
+/** Fetches a URL as text. @throws Error if there is no response. */
 export async function getText(
   url: string,
   token?: string,
 ): Promise<{ readonly status: number; readonly text: string }> {
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
-  const answer = await request(url, { dispatcher: agent, headers })
-  return { status: answer.statusCode, text: await answer.body.text() }
+  const response = await request(url, { dispatcher: agent, headers })
+  return { status: response.statusCode, text: await response.body.text() }
 }
 
-/** Reads an address to its end without keeping it, and gives the status and the number of bytes. */
+/** Fetches a URL, discards the body, and returns the status and the body's size in bytes. */
 export async function getSize(url: string): Promise<{ readonly status: number; readonly bytes: number }> {
-  const answer = await request(url, { dispatcher: agent })
+  const response = await request(url, { dispatcher: agent })
   let bytes = 0
-  for await (const chunk of answer.body) bytes += (chunk as Buffer).length
-  return { status: answer.statusCode, bytes }
+  for await (const chunk of response.body) bytes += (chunk as Buffer).length
+  return { status: response.statusCode, bytes }
 }
 
-/** A new value of so many bytes that does not compress, and needs no escaping in a form or in JSON. */
-export function fillerOf(bytes: number): string {
+/** Returns a random value of the given size that does not compress and needs no escaping in a form or in JSON. */
+export function randomValue(bytes: number): string {
   return randomBytes(bytes).toString('base64url').slice(0, bytes)
 }

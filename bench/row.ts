@@ -1,119 +1,119 @@
 /**
- * The shapes that rows, the runner and the table share: what is measured, in which unit, and which goal it has.
+ * Types shared by the benchmarks, the runner and the results table. Each benchmark is a row of the table, with metrics and goals.
  */
-import type { Login } from './clients/requests.ts'
-import type { Cluster } from './cluster.ts'
+import type { BenchLogin } from './clients/requests.ts'
+import type { BenchCluster } from './cluster.ts'
 import type { Workspace } from './workspace.ts'
 
-/** A goal: a bound on our own value, or on our value divided by the other's. */
+/** A limit on the first contender's value, or on the ratio of its value to the other contender's. */
 export interface Goal {
   readonly of: 'value' | 'ratio'
   readonly bound: 'min' | 'max'
   readonly limit: number
 }
 
-/** One number of a row. */
-export interface Measure {
-  /** Under this name it stands in samples and in the JSON file; the unit comes last. */
+/** One metric of a benchmark. */
+export interface Metric {
+  /** The metric's key in samples and in the JSON file. It ends with the unit. */
   readonly id: string
   readonly label: string
   readonly digits: number
   readonly goal?: Goal
 }
 
-/** One kind of work, as the table shows it. */
-export interface Row {
-  /** As `--only` names it. */
+/** One benchmark, shown as a row of the results table. */
+export interface BenchRow {
+  /** The name used with `--only`. */
   readonly name: string
   readonly title: string
-  readonly measures: readonly Measure[]
+  readonly metrics: readonly Metric[]
 }
 
-/** By the measure's id. */
-export type Values = Readonly<Record<string, number>>
+/** Measured values, keyed by metric id. */
+export type MetricValues = Readonly<Record<string, number>>
 
-/** What a row measured once. */
-export interface Sample {
+/** The result of one run of a benchmark. */
+export interface BenchSample {
   readonly row: string
-  readonly values: Values
-  /** What went wrong, in words; empty when all went well. */
+  readonly values: MetricValues
+  /** Error messages. Empty if the run succeeded. */
   readonly errors: readonly string[]
-  /** The row is not for this contender. */
+  /** Whether the benchmark was skipped because it does not apply to this contender. */
   readonly isSkipped?: boolean
 }
 
-/** How much of everything. */
+/** The durations and sizes that the benchmarks use. */
 export interface Effort {
-  /** Of load for one measurement. */
+  /** The duration of the load in one measurement. */
   readonly seconds: number
-  /** Of load before it, not measured. */
+  /** The duration of the unmeasured load before each measurement. */
   readonly warmUpSeconds: number
-  /** Of writes to a new cluster, before its first row. */
+  /** How long a new cluster receives writes before its first benchmark. */
   readonly settleSeconds: number
   readonly watchers: number
   readonly bulkKeys: number
   readonly ttlKeys: number
   readonly fleetInstances: number
-  /** For which the fleet runs, once it is registered. */
+  /** How long the fleet runs after all its instances are registered. */
   readonly fleetSeconds: number
-  /** How often the leader is ended in one round. */
+  /** How many times the leader is stopped in one round. */
   readonly failovers: number
 }
 
-/** What a job works with. */
+/** The arguments passed to a job. */
 export interface JobContext {
-  readonly cluster: Cluster
+  readonly cluster: BenchCluster
   readonly workspace: Workspace
   readonly effort: Effort
-  /** Rows to measure, by name. A job with several rows may be asked for some. */
-  readonly wanted: ReadonlySet<string>
+  /** The names of the rows to measure. These may include only some of a job's rows. */
+  readonly selectedRows: ReadonlySet<string>
 }
 
 /** Rows that are measured together. */
 export interface Job {
-  readonly rows: readonly Row[]
-  /** Whether the job needs a cluster that nothing else has used, and leaves none behind. */
-  readonly ownCluster: boolean
-  /** It needs what etcd and older releases lack, so only this checkout is measured. */
-  readonly isOursOnly?: boolean
-  run(context: JobContext): Promise<readonly Sample[]>
+  readonly rows: readonly BenchRow[]
+  /** Whether the job needs a fresh cluster, which is stopped after the job. */
+  readonly needsOwnCluster: boolean
+  /** Whether the job needs features that etcd and older releases lack. If so, only this checkout is measured. */
+  readonly isThisCheckoutOnly?: boolean
+  run(context: JobContext): Promise<readonly BenchSample[]>
 }
 
-export interface SiteKind {
-  /** `keys`: three members. `catalog`: one server, and Consul takes etcd's place. */
+export interface DeploymentKind {
+  /** `keys` runs three members. `catalog` runs one server and compares with Consul instead of etcd. */
   readonly api: 'keys' | 'catalog'
   readonly hasTls: boolean
 }
 
-/** Running servers that hold services. */
-export interface Site {
+/** Running servers with registered services, for the service discovery benchmarks. */
+export interface Deployment {
   readonly label: string
-  /** Of the server that gets the load. It led at the start. */
+  /** The URL of the server that receives the load. It was the leader at the start. */
   readonly url: string
-  readonly login?: Login | undefined
+  readonly login?: BenchLogin | undefined
   readonly dns?: { readonly port: number; readonly domain: string } | undefined
   /** Missing for Consul. */
-  readonly cluster?: Cluster
+  readonly cluster?: BenchCluster
   readonly pids: readonly number[]
   isLeading(): Promise<boolean>
   stop(): Promise<void>
 }
 
-export interface SiteContext extends Pick<JobContext, 'workspace' | 'effort'> {
-  readonly site: Site
-  /** Awaited between the warm-up and the measurement, where a profile begins. */
+export interface DeploymentContext extends Pick<JobContext, 'workspace' | 'effort'> {
+  readonly deployment: Deployment
+  /** Awaited between the warm-up and the measurement. The profiler starts here. */
   readonly onWarm?: () => Promise<void>
 }
 
-/** A row that needs servers with services. Neighbours with the same `site` share them. */
-export interface SiteJob {
-  readonly rows: readonly [Row]
-  readonly site: SiteKind
-  /** @throws Error when an answer is wrong. */
-  measure(context: SiteContext): Promise<Values>
+/** A benchmark that needs servers with registered services. Consecutive jobs with the same kind of deployment (`site`) share the servers. */
+export interface DeploymentJob {
+  readonly rows: readonly [BenchRow]
+  readonly site: DeploymentKind
+  /** @throws Error if a response is incorrect. */
+  measure(context: DeploymentContext): Promise<MetricValues>
 }
 
-/** A goal in short: `at least 2x`, `at most 50`. */
-export function goalText(goal: Goal): string {
+/** Formats a goal, such as `≥ 2x` or `≤ 50`. */
+export function formatGoal(goal: Goal): string {
   return `${goal.bound === 'min' ? '≥' : '≤'} ${goal.limit}${goal.of === 'ratio' ? 'x' : ''}`
 }

@@ -1,44 +1,44 @@
 /**
- * `npm run bench`: measures muster and, where it can, etcd in the same run, and prints them beside each other.
+ * `npm run bench`: measures muster and, if available, etcd in the same run, and prints the results side by side.
  *
- * Owns the process: options, output, exit status (1 when a row has errors or no numbers). See README.md for the method.
+ * Exits with status 1 if a benchmark has errors or no results. See README.md for the method.
  */
 import { writeFileSync } from 'node:fs'
 import process from 'node:process'
-import { contender } from './contenders.ts'
+import { resolveContender } from './contenders.ts'
 import { JOBS, ROWS } from './jobs.ts'
 import { describeMachine } from './machine.ts'
-import { type BenchOptions, HELP, readOptions } from './options.ts'
-import { effortText, Runner } from './runner.ts'
-import { type Line, linesOf, renderTable } from './table.ts'
+import { type BenchOptions, HELP, parseOptions } from './options.ts'
+import { formatEffort, Runner } from './runner.ts'
+import { linesOf, renderTable, type TableLine } from './table.ts'
 import { Workspace } from './workspace.ts'
 
 const options = parseCommandLine()
-const contenders = options.contenders.map(contender)
+const contenders = options.contenders.map(resolveContender)
 const workspace = new Workspace()
 const machine = describeMachine(contenders)
 const runner = new Runner(workspace, contenders, options, (line) => process.stderr.write(`${line}\n`))
 await runner.run(JOBS)
 
-const rows = ROWS.filter((row) => options.wanted.has(row.name))
+const rows = ROWS.filter((row) => options.selectedRows.has(row.name))
 const lines = rows.flatMap((row) => linesOf(row, runner.samplesOf(row.name)))
 /** A contender that is compared with itself needs a second name. */
 const labels = contenders.map(({ label }, at) => (contenders[0]?.label === label && at > 0 ? `${label} again` : label))
-const facts = { ...machine, effort: effortText(options) }
-for (const [name, text] of Object.entries(facts)) process.stdout.write(`${name}: ${text}\n`)
+const metadata = { ...machine, effort: formatEffort(options) }
+for (const [name, text] of Object.entries(metadata)) process.stdout.write(`${name}: ${text}\n`)
 process.stdout.write(`\n${renderTable(labels, lines)}\n`)
-if (options.jsonFile !== undefined) writeFileSync(options.jsonFile, `${JSON.stringify(report(), null, 2)}\n`)
-const faults = faultsOf()
-for (const fault of faults) process.stdout.write(`\n! ${fault}`)
-if (faults.length > 0) process.stdout.write('\n')
-process.exit(faults.length > 0 ? 1 : 0)
+if (options.jsonFile !== undefined) writeFileSync(options.jsonFile, `${JSON.stringify(buildReport(), null, 2)}\n`)
+const problems = findProblems()
+for (const problem of problems) process.stdout.write(`\n! ${problem}`)
+if (problems.length > 0) process.stdout.write('\n')
+process.exit(problems.length > 0 ? 1 : 0)
 
 function parseCommandLine(): BenchOptions {
   const names = ROWS.map((row) => row.name)
   try {
-    const read = readOptions(process.argv.slice(2), names)
-    if (typeof read === 'object') return read
-    process.stdout.write(read === 'help' ? HELP : `${names.join('\n')}\n`)
+    const parsed = parseOptions(process.argv.slice(2), names)
+    if (typeof parsed === 'object') return parsed
+    process.stdout.write(parsed === 'help' ? HELP : `${names.join('\n')}\n`)
     process.exit(0)
   } catch (error) {
     process.stderr.write(`bench: ${error instanceof Error ? error.message : String(error)}\n`)
@@ -46,32 +46,32 @@ function parseCommandLine(): BenchOptions {
   }
 }
 
-/** Errors of samples, and measures without a number. */
-function faultsOf(): readonly string[] {
-  const ofSamples = rows.flatMap((row) => {
+/** Lists the errors of all samples, and the metrics that have no value. */
+function findProblems(): readonly string[] {
+  const sampleErrors = rows.flatMap((row) => {
     return runner.samplesOf(row.name).flatMap((samples, at) => {
       const texts = samples.flatMap((sample) => sample?.errors ?? ['nothing was measured'])
       return [...new Set(texts)].map((text) => `${row.name}, ${labels[at]}: ${text}`)
     })
   })
   const isSkipped = (row: string, at: number): boolean => runner.samplesOf(row)[at]?.[0]?.isSkipped === true
-  const empty = lines.filter(({ row, values }: Line) =>
+  const empty = lines.filter(({ row, values }: TableLine) =>
     values.some((value, at) => !Number.isFinite(value) && !isSkipped(row, at)),
   )
-  return [...ofSamples, ...empty.map((line) => `${line.row}: no number for "${line.measure.label}"`)]
+  return [...sampleErrors, ...empty.map((line) => `${line.row}: no number for "${line.metric.label}"`)]
 }
 
-function report(): object {
+function buildReport(): object {
   return {
-    ...facts,
+    ...metadata,
     rows: rows.map((row) => ({
       name: row.name,
       title: row.title,
       samples: Object.fromEntries(labels.map((label, at) => [label, runner.samplesOf(row.name)[at]])),
     })),
-    table: lines.map(({ row, measure, values, ratio, reached }) => ({
+    table: lines.map(({ row, metric, values, ratio, reached }) => ({
       row,
-      measure: measure.id,
+      measure: metric.id,
       values,
       ratio,
       reached,

@@ -1,4 +1,7 @@
-/** `node bench/stops.ts`: how long an agent takes from SIGTERM until it has deregistered its instances and ended. The goal: one second. */
+/**
+ * `node bench/stops.ts`: measures how long an agent takes from SIGTERM until it has deregistered its instances and exited. The goal is one
+ * second.
+ */
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,29 +20,29 @@ await using client = server.client()
 const workspace = new Workspace()
 const folder = workspace.folder('agent')
 
-async function registered(): Promise<number> {
+async function countRegistered(): Promise<number> {
   return (await discoverNow(client, 'web')).instances.length
 }
 
-async function stopMs(count: number): Promise<number> {
+async function measureStopMs(count: number): Promise<number> {
   const file = join(folder, 'services.json')
   const services = Array.from({ length: count }, (_, at) => ({ name: 'web', host: '10.0.0.5', port: 10_000 + at }))
   writeFileSync(file, JSON.stringify({ services }))
   const args = [join(ROOT, 'dist/bin/muster.js'), 'register', '--file', file, '--endpoints', server.url]
   const agent = workspace.spawn(process.execPath, args, { output: 'drop', errorFile: join(folder, 'errors') })
-  await eventually('all instances', async () => (await registered()) === count)
+  await eventually('all instances', async () => (await countRegistered()) === count)
   const beganMs = performance.now()
   agent.kill('SIGTERM')
   await once(agent, 'exit')
   const tookMs = performance.now() - beganMs
-  if ((await registered()) > 0) throw new Error('the agent left instances behind')
+  if ((await countRegistered()) > 0) throw new Error('the agent left instances behind')
   return tookMs
 }
 
 try {
   for (const count of [1, 300]) {
     const times: number[] = []
-    for (let round = 0; round < ROUNDS; round += 1) times.push(await stopMs(count))
+    for (let round = 0; round < ROUNDS; round += 1) times.push(await measureStopMs(count))
     console.log(`${count} instances: median ${median(times).toFixed(0)} ms`)
   }
 } finally {

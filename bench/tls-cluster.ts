@@ -1,28 +1,28 @@
-/** A cluster with TLS for clients and between members, from the same flags for etcd and muster. */
+/** Starts a cluster with client and peer TLS, using the same flags for etcd and muster. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { TestAuthority, writePair } from '../tests/support/certificates.ts'
 import { freePort } from '../tests/support/free-port.ts'
-import { Cluster } from './cluster.ts'
+import { BenchCluster } from './cluster.ts'
 import { type Contender, withFlags } from './contenders.ts'
 import type { Workspace } from './workspace.ts'
 
 export interface TlsCluster {
-  /** Each member also has a port without TLS, through which the benchmark steers it. */
-  readonly cluster: Cluster
-  /** Those with TLS, in the order of the members. */
+  /** Each member also has a plain HTTP port, which the benchmark uses to control it. */
+  readonly cluster: BenchCluster
+  /** The TLS client URLs, in the order of the members. */
   readonly endpoints: readonly string[]
   readonly ca: string
 }
 
-/** @param flagsFor More flags for a member, by its URL without TLS and its place among the members. */
+/** @param flagsFor Returns extra flags for a member, given its plain HTTP URL and its index. */
 export async function startWithTls(
-  plain: Contender,
+  base: Contender,
   workspace: Workspace,
   count: number,
   flagsFor: (url: string, at: number) => readonly string[] = () => [],
 ): Promise<TlsCluster> {
-  const { certFile, keyFile, caFile, ca } = await certificates(workspace)
+  const { certFile, keyFile, caFile, ca } = await createCertificates(workspace)
   const endpoints = await Promise.all(
     Array.from({ length: count }, async () => `https://127.0.0.1:${await freePort()}`),
   )
@@ -33,18 +33,18 @@ export async function startWithTls(
     const clientUrl = `${options.clientUrl},${endpoints[at]}`
     const peerUrl = options.peerUrl.replace('http:', 'https:')
     const initialCluster = options.initialCluster.replaceAll('http:', 'https:')
-    const secure = withFlags(plain, [...flags, ...flagsFor(options.clientUrl, at)])
+    const secure = withFlags(base, [...flags, ...flagsFor(options.clientUrl, at)])
     return secure.command({ ...options, clientUrl, peerUrl, initialCluster }, nodeArgs)
   }
-  return { cluster: await Cluster.start({ ...plain, command }, workspace, [], count), endpoints, ca }
+  return { cluster: await BenchCluster.start({ ...base, command }, workspace, [], count), endpoints, ca }
 }
 
-export async function certificates(
+export async function createCertificates(
   workspace: Workspace,
 ): Promise<Record<'certFile' | 'keyFile' | 'caFile' | 'ca', string>> {
   const folder = workspace.folder('tls')
-  const authority = new TestAuthority()
+  const testCa = new TestAuthority()
   const caFile = join(folder, 'ca.pem')
-  writeFileSync(caFile, authority.cert)
-  return { ...(await writePair(folder, authority.issue())), caFile, ca: authority.cert }
+  writeFileSync(caFile, testCa.cert)
+  return { ...(await writePair(folder, testCa.issue())), caFile, ca: testCa.cert }
 }

@@ -1,7 +1,7 @@
-/** What the watchers' process is told, and what it says: shared by rows/watch.ts and watch-worker.ts. */
+/** The input and the messages of the watcher process, shared by rows/watch.ts and watch-worker.ts. */
 
 export interface WatchSpec {
-  /** Of the member that is watched and written to, without a path. */
+  /** The URL of the member that is watched and written to, without a path. */
   readonly url: string
   readonly watchers: number
   readonly seconds: number
@@ -9,7 +9,7 @@ export interface WatchSpec {
   readonly valueBytes: number
 }
 
-/** `ready` after the warm-up, and it waits for a message before it begins; `done` at the end. */
+/** The worker sends `ready` after the warm-up and waits for a message before it measures. It sends `done` at the end. */
 export type WatchMessage =
   | { readonly kind: 'ready' }
   | {

@@ -1,8 +1,8 @@
 /**
- * What a benchmark leaves behind: nothing.
+ * Tracks and cleans up the child processes and temporary folders of a benchmark run.
  *
- * Owns: every process that the benchmark starts (each in a process group of its own, ended by its id) and every temporary
- * folder. Everything is ended synchronously at exit, also when the exit comes from Ctrl-C in the middle of a row.
+ * Each process runs in its own process group and is killed by its id. Cleanup runs synchronously at exit, including after a Ctrl-C in the
+ * middle of a benchmark.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs'
@@ -10,13 +10,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
 
-/** What a child's standard streams are connected to. */
+/** Options for the standard streams of a child process. */
 export interface SpawnOptions {
   /** `capture` gives the parent a pipe for standard output; otherwise output is dropped. */
   readonly output: 'capture' | 'drop'
   /** A file to which standard error is appended. Without it errors go to our own standard error. */
   readonly errorFile?: string
-  /** Adds a message channel, for workers written in TypeScript. */
+  /** Adds an IPC channel, for workers written in TypeScript. */
   readonly channel?: boolean
 }
 
@@ -42,7 +42,7 @@ export class Workspace {
     return mkdtempSync(join(this.#root, `${++this.#folders}-${name}-`))
   }
 
-  /** Starts a process in a group of its own, so that a Ctrl-C at the terminal reaches us and not it. */
+  /** Starts a process in its own process group, so that a Ctrl-C at the terminal reaches only the benchmark. */
   spawn(file: string, args: readonly string[], options: SpawnOptions): ChildProcess {
     const errors = options.errorFile === undefined ? undefined : openSync(options.errorFile, 'a')
     const output = options.output === 'capture' ? 'pipe' : 'ignore'
@@ -58,7 +58,7 @@ export class Workspace {
     return child
   }
 
-  /** Ends every process that still runs, with its group, and removes the folders. Safe to call twice. */
+  /** Kills the group of every process that is still running, and removes the folders. Safe to call twice. */
   close(): void {
     for (const { pid } of this.#children) if (pid !== undefined) signalGroup(pid, 'SIGKILL')
     this.#children.clear()
@@ -66,7 +66,7 @@ export class Workspace {
   }
 }
 
-/** Sends a signal to a process group; a group that has already ended is no error. */
+/** Sends a signal to a process group. Does nothing if the group has already exited. */
 export function signalGroup(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(-pid, signal)
@@ -75,13 +75,13 @@ export function signalGroup(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
-/** Resolves when the process has ended. */
-export function untilExit(child: ChildProcess): Promise<void> {
+/** Resolves when the process has exited. */
+export function waitForExit(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve()
   return new Promise((resolve) => child.once('exit', () => resolve()))
 }
 
-/** Settings of the calling shell must not reach the servers: both sides run with their defaults. */
+/** Removes the calling shell's settings from the environment, so that both contenders run with their defaults. */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) => !/^(ETCD_|MUSTER_|NODE_OPTIONS$|NODE_EXTRA_CA_CERTS$)/.test(name),

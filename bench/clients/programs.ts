@@ -1,51 +1,60 @@
-/** How each real client is made to send one request. Each has its defaults, and runs in a process of its own. */
+/** Command lines that make each real client send one request. Each client runs in its own process with its default settings. */
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { ROOT } from '../contenders.ts'
-import type { Kind, Login } from './requests.ts'
+import type { BenchLogin, RequestKind } from './requests.ts'
 
 export const SERVICE = '/services/web'
 export const KEY = `${SERVICE}/one`
 export const VALUE = '10.0.0.1:8080'
 const TTL = 600
 const FORM = `value=${encodeURIComponent(VALUE)}&ttl=${TTL}`
-const KINDS: readonly Kind[] = ['get', 'put', 'list', 'poll']
-/** Debian's python3-etcd belongs to this one. */
+const KINDS: readonly RequestKind[] = ['get', 'put', 'list', 'poll']
+/** The interpreter for which Debian installs python3-etcd. */
 const PYTHON = '/usr/bin/python3'
 
-export interface Order {
-  readonly kind: Kind
+export interface RequestParams {
+  readonly kind: RequestKind
   readonly url: string
-  readonly login: Login | undefined
-  /** Of an event that has happened, so that a poll ends at once. */
+  readonly login: BenchLogin | undefined
+  /** The index of a past event, so that a long poll returns immediately. */
   readonly index: number
 }
 
-export interface Program {
+export interface ClientProgram {
   readonly client: string
   readonly version: string
-  readonly kinds: readonly Kind[]
-  command(order: Order): readonly string[]
+  readonly kinds: readonly RequestKind[]
+  command(params: RequestParams): readonly string[]
 }
 
-/** The clients that end by themselves. @param folder For Java's classes. */
-export function programs(folder: string): readonly Program[] {
+/** The clients that exit after their request. @param folder Receives the compiled Java classes. */
+export function clientPrograms(folder: string): readonly ClientProgram[] {
   execFileSync('javac', ['-d', folder, join(import.meta.dirname, 'Send.java')])
-  const java = (name: string): Program => ({
+  const java = (name: string): ClientProgram => ({
     client: `java-${name}`,
     version: versionOf('java', '--version'),
     kinds: KINDS,
-    command: (order) => ['java', '-cp', folder, 'Send', name, urlOf(order), formOf(order), order.login?.token ?? ''],
+    command: (params) => [
+      'java',
+      '-cp',
+      folder,
+      'Send',
+      name,
+      urlOf(params),
+      formOf(params),
+      params.login?.token ?? '',
+    ],
   })
-  const own = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).version
-  const ofPython = versionOf(PYTHON, '-c', 'import importlib.metadata as m; print(m.version("python-etcd"))')
+  const libraryVersion = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).version
+  const pythonEtcdVersion = versionOf(PYTHON, '-c', 'import importlib.metadata as m; print(m.version("python-etcd"))')
   return [
     { client: 'curl', version: versionOf('curl', '--version'), kinds: [...KINDS, 'health'], command: curl },
     { client: 'fetch', version: process.versions.node, kinds: KINDS, command: nodeFetch },
-    { client: 'library', version: own, kinds: [...KINDS, 'stream'], command: library },
-    { client: 'python-etcd', version: ofPython, kinds: KINDS, command: python },
+    { client: 'library', version: libraryVersion, kinds: [...KINDS, 'stream'], command: library },
+    { client: 'python-etcd', version: pythonEtcdVersion, kinds: KINDS, command: python },
     { client: 'etcdctl', version: versionOf('env', 'ETCDCTL_API=2', 'etcdctl', '-v'), kinds: KINDS, command: etcdctl },
     java('HttpClient'),
     java('HttpURLConnection'),
@@ -56,31 +65,31 @@ export function versionOf(file: string, ...args: readonly string[]): string {
   return /\d+(\.\d+)+/.exec(execFileSync(file, args, { encoding: 'utf8' }))?.[0] ?? 'unknown'
 }
 
-function urlOf({ kind, url, index }: Order): string {
+function urlOf({ kind, url, index }: RequestParams): string {
   if (kind === 'health') return `${url}/v1/health/service/web?passing`
   if (kind === 'poll') return `${url}/v2/keys${SERVICE}?wait=true&recursive=true&waitIndex=${index}`
   return `${url}/v2/keys${kind === 'list' ? SERVICE : KEY}`
 }
 
-function formOf({ kind }: Order): string {
+function formOf({ kind }: RequestParams): string {
   return kind === 'put' ? FORM : ''
 }
 
-function curl(order: Order): readonly string[] {
-  const login = order.login === undefined ? [] : ['-H', `Authorization: Bearer ${order.login.token}`]
-  return ['curl', '-q', '-fsS', ...login, ...(order.kind === 'put' ? ['-XPUT', '-d', FORM] : []), urlOf(order)]
+function curl(params: RequestParams): readonly string[] {
+  const login = params.login === undefined ? [] : ['-H', `Authorization: Bearer ${params.login.token}`]
+  return ['curl', '-q', '-fsS', ...login, ...(params.kind === 'put' ? ['-XPUT', '-d', FORM] : []), urlOf(params)]
 }
 
-function nodeFetch(order: Order): readonly string[] {
-  const headers = JSON.stringify({ Authorization: order.login && `Bearer ${order.login.token}` })
-  const write = order.kind === 'put' ? `method: 'PUT', body: new URLSearchParams('${FORM}')` : ''
-  const script = `process.exit((await fetch('${urlOf(order)}', { headers: ${headers}, ${write} })).ok ? 0 : 1)`
+function nodeFetch(params: RequestParams): readonly string[] {
+  const headers = JSON.stringify({ Authorization: params.login && `Bearer ${params.login.token}` })
+  const write = params.kind === 'put' ? `method: 'PUT', body: new URLSearchParams('${FORM}')` : ''
+  const script = `process.exit((await fetch('${urlOf(params)}', { headers: ${headers}, ${write} })).ok ? 0 : 1)`
   return [process.execPath, '-e', script]
 }
 
-function library({ kind, url, login, index }: Order): readonly string[] {
+function library({ kind, url, login, index }: RequestParams): readonly string[] {
   const options = { endpoints: [url], auth: login && { token: login.token }, streams: kind !== 'poll' }
-  const calls: Partial<Record<Kind, string>> = {
+  const calls: Partial<Record<RequestKind, string>> = {
     get: `await client.get('${KEY}')`,
     put: `await client.set('${KEY}', '${VALUE}', { ttl: ${TTL} })`,
     list: `await client.get('${SERVICE}')`,
@@ -91,8 +100,8 @@ function library({ kind, url, login, index }: Order): readonly string[] {
   return [process.execPath, '-e', script]
 }
 
-function python({ kind, url, login, index }: Order): readonly string[] {
-  const calls: Partial<Record<Kind, string>> = {
+function python({ kind, url, login, index }: RequestParams): readonly string[] {
+  const calls: Partial<Record<RequestKind, string>> = {
     get: `read('${KEY}')`,
     put: `write('${KEY}', '${VALUE}', ttl=${TTL})`,
     list: `read('${SERVICE}')`,
@@ -103,13 +112,13 @@ function python({ kind, url, login, index }: Order): readonly string[] {
   return [PYTHON, '-W', 'ignore', '-c', `import etcd; etcd.Client('${hostname}', ${port}${user}).${calls[kind]}`]
 }
 
-function etcdctl({ kind, url, login, index }: Order): readonly string[] {
-  const words: Partial<Record<Kind, readonly string[]>> = {
+function etcdctl({ kind, url, login, index }: RequestParams): readonly string[] {
+  const args: Partial<Record<RequestKind, readonly string[]>> = {
     get: ['get', KEY],
     put: ['set', `--ttl=${TTL}`, KEY, VALUE],
     list: ['ls', SERVICE],
     poll: ['watch', '--recursive', `--after-index=${index - 1}`, SERVICE],
   }
   const user = login === undefined ? [] : [`--username=${login.user}:${login.token}`]
-  return ['env', 'ETCDCTL_API=2', 'etcdctl', `--endpoints=${url}`, ...user, ...(words[kind] ?? [])]
+  return ['env', 'ETCDCTL_API=2', 'etcdctl', `--endpoints=${url}`, ...user, ...(args[kind] ?? [])]
 }

@@ -1,41 +1,41 @@
 /**
- * The shapes of a curve: one thing grows from point to point, everything else stays.
+ * Types for scaling curves. A curve varies one parameter from point to point and keeps all others fixed.
  */
 import type { Contender } from '../contenders.ts'
 import type { Workspace } from '../workspace.ts'
 
-/** What is drawn of a curve: one chart, with a line for each series and contender. */
+/** One chart of a curve, with a line for each series and contender. */
 export interface Panel {
   readonly title: string
   readonly series: readonly {
-    /** The number of a point that it shows. */
+    /** The key of the value in each `Point` that this series shows. */
     readonly id: string
-    /** Empty where there is one series. */
+    /** Empty if the panel has only one series. */
     readonly label: string
   }[]
 }
 
-/** What a point is measured with. */
+/** The inputs for measuring a point. */
 export interface PointContext {
   readonly contender: Contender
   readonly workspace: Workspace
-  /** Of load for one measurement. */
+  /** The duration of the load in one measurement. */
   readonly seconds: number
 }
 
-/** The numbers of one point; what could not be measured is missing. */
+/** The values measured at one point. A value that could not be measured is omitted. */
 export type Point = Readonly<Record<string, number>>
 
 export interface Curve {
-  /** As `--only` names it, and as its picture is called. */
+  /** The name used with `--only` and for the chart's file. */
   readonly name: string
   readonly title: string
-  /** What the points differ in. */
+  /** The label of the x axis, which names the parameter that varies. */
   readonly axis: string
   readonly at: readonly number[]
-  /** The points of `--quick`. */
+  /** The x values used with `--quick`. */
   readonly quickAt: readonly number[]
   readonly panels: readonly Panel[]
-  /** Measures the points in order; a cluster may serve several. @throws Error when the load fails. */
+  /** Measures the points in order. Several points may share a cluster. @throws Error when the load fails. */
   measure(context: PointContext, at: readonly number[]): AsyncIterable<Point>
 }

@@ -1,17 +1,17 @@
 /**
- * Registered services that say every few seconds that they live: how many heartbeats a cluster takes, as instances grow.
+ * Measures how many heartbeats a cluster handles as the number of registered service instances grows.
  *
- * A heartbeat is a refresh of a key with a TTL, as scripts send it. Instances that send one every 10 s need a tenth of
- * their number a second.
+ * A heartbeat is a refresh of a key with a TTL, as a script would send it. With one heartbeat every 10 s, N instances need N / 10
+ * heartbeats per second.
  */
-import { Cluster } from '../cluster.ts'
+import { BenchCluster } from '../cluster.ts'
 import { cpuMicros } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { Curve, Point, PointContext } from './curve.ts'
 import { expectNoErrors } from './requests.ts'
 
 const CONNECTIONS = 64
-/** Longer than a point takes, so that none falls due. */
+/** Longer than it takes to measure a point, so that no key expires. */
 const TTL_SECONDS = 3600
 
 export const INSTANCES_CURVE: Curve = {
@@ -24,12 +24,12 @@ export const INSTANCES_CURVE: Curve = {
     { title: 'heartbeats a second', series: [{ id: 'heartbeatRate', label: '' }] },
     { title: 'CPU of all members for one, µs', series: [{ id: 'heartbeatCpuMicros', label: '' }] },
   ],
-  measure: withInstances,
+  measure: measureByInstances,
 }
 
-async function* withInstances(context: PointContext, at: readonly number[]): AsyncIterable<Point> {
+async function* measureByInstances(context: PointContext, at: readonly number[]): AsyncIterable<Point> {
   const { contender, workspace, seconds } = context
-  const cluster = await Cluster.start(contender, workspace)
+  const cluster = await BenchCluster.start(contender, workspace)
   try {
     const { clientUrl } = await cluster.leader()
     for (const instances of at) {
@@ -39,11 +39,11 @@ async function* withInstances(context: PointContext, at: readonly number[]): Asy
       expectNoErrors(await runLoad(workspace, { ...spec, form, operationsMax: instances }))
       const before = cpuMicros(cluster.pids)
       const heartbeat = `ttl=${TTL_SECONDS}&refresh=true&prevExist=true`
-      const beats = expectNoErrors(await runLoad(workspace, { ...spec, form: heartbeat }))
+      const heartbeats = expectNoErrors(await runLoad(workspace, { ...spec, form: heartbeat }))
       yield {
-        heartbeatRate: beats.operations / beats.seconds,
-        heartbeatP99Ms: beats.p99Ms,
-        heartbeatCpuMicros: (cpuMicros(cluster.pids) - before) / beats.operations,
+        heartbeatRate: heartbeats.operations / heartbeats.seconds,
+        heartbeatP99Ms: heartbeats.p99Ms,
+        heartbeatCpuMicros: (cpuMicros(cluster.pids) - before) / heartbeats.operations,
       }
     }
   } finally {

@@ -1,7 +1,7 @@
 /**
- * Reads and writes at the leader, as values, connections, stored keys and members grow.
+ * Curves of read and write performance at the leader by value size, connections, stored keys and cluster size.
  */
-import { Cluster } from '../cluster.ts'
+import { BenchCluster } from '../cluster.ts'
 import { cpuMicros, residentBytes } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { LoadResult, LoadSpec } from '../load-spec.ts'
@@ -21,7 +21,7 @@ const RATES: Panel = {
     { id: 'putRate', label: 'PUT' },
   ],
 }
-const TAIL: Panel = { title: 'slowest hundredth of PUTs, ms', series: [{ id: 'putP99Ms', label: '' }] }
+const TAIL_LATENCY: Panel = { title: 'slowest hundredth of PUTs, ms', series: [{ id: 'putP99Ms', label: '' }] }
 
 export const REQUEST_CURVES: readonly Curve[] = [
   {
@@ -30,8 +30,8 @@ export const REQUEST_CURVES: readonly Curve[] = [
     axis: 'bytes of a value',
     at: [16, 256, 1024, 4096, 16_384, 65_536],
     quickAt: [16, 1024],
-    panels: [RATES, TAIL],
-    measure: (context, at) => onOneCluster(context, at, (valueBytes) => ({ valueBytes })),
+    panels: [RATES, TAIL_LATENCY],
+    measure: (context, at) => measureOnOneCluster(context, at, (valueBytes) => ({ valueBytes })),
   },
   {
     name: 'connections',
@@ -39,8 +39,8 @@ export const REQUEST_CURVES: readonly Curve[] = [
     axis: 'connections',
     at: [1, 4, 16, 64, 256, 1024],
     quickAt: [1, 16],
-    panels: [RATES, TAIL],
-    measure: (context, at) => onOneCluster(context, at, (connections) => ({ connections })),
+    panels: [RATES, TAIL_LATENCY],
+    measure: (context, at) => measureOnOneCluster(context, at, (connections) => ({ connections })),
   },
   {
     name: 'keys',
@@ -49,7 +49,7 @@ export const REQUEST_CURVES: readonly Curve[] = [
     at: [1000, 10_000, 100_000, 1_000_000],
     quickAt: [1000, 2000],
     panels: [RATES, { title: 'memory of a member, MiB', series: [{ id: 'residentMebibytes', label: '' }] }],
-    measure: withStoredKeys,
+    measure: measureByStoredKeys,
   },
   {
     name: 'members',
@@ -58,57 +58,57 @@ export const REQUEST_CURVES: readonly Curve[] = [
     at: [1, 3, 5],
     quickAt: [1, 3],
     panels: [RATES, { title: 'CPU of all members for a PUT, µs', series: [{ id: 'putCpuMicros', label: '' }] }],
-    measure: withMembers,
+    measure: measureByMembers,
   },
 ]
 
-async function* onOneCluster(
+async function* measureOnOneCluster(
   context: PointContext,
   at: readonly number[],
   specAt: (x: number) => Partial<LoadSpec>,
 ): AsyncIterable<Point> {
-  const cluster = await Cluster.start(context.contender, context.workspace)
+  const cluster = await BenchCluster.start(context.contender, context.workspace)
   try {
-    for (const x of at) yield await readsAndWrites(context, cluster, specAt(x))
+    for (const x of at) yield await measureReadsAndWrites(context, cluster, specAt(x))
   } finally {
     await cluster.stop()
   }
 }
 
-/** Keys are added from point to point; requests go to a thousand others. */
-async function* withStoredKeys(context: PointContext, at: readonly number[]): AsyncIterable<Point> {
-  const cluster = await Cluster.start(context.contender, context.workspace)
+/** Adds more keys for each point. The measured requests use a separate set of 1,000 keys. */
+async function* measureByStoredKeys(context: PointContext, at: readonly number[]): AsyncIterable<Point> {
+  const cluster = await BenchCluster.start(context.contender, context.workspace)
   try {
     for (const keys of at) {
       const { clientUrl } = await cluster.leader()
       const fill = { ...specFor(clientUrl, 'PUT', 0), keys, layout: 'nested', valueBytes: STORED_BYTES } as const
       expectNoErrors(await runLoad(context.workspace, { ...fill, operationsMax: keys }))
-      yield await readsAndWrites(context, cluster)
+      yield await measureReadsAndWrites(context, cluster)
     }
   } finally {
     await cluster.stop()
   }
 }
 
-async function* withMembers(context: PointContext, at: readonly number[]): AsyncIterable<Point> {
+async function* measureByMembers(context: PointContext, at: readonly number[]): AsyncIterable<Point> {
   for (const members of at) {
-    const cluster = await Cluster.start(context.contender, context.workspace, [], members)
+    const cluster = await BenchCluster.start(context.contender, context.workspace, [], members)
     try {
-      yield await readsAndWrites(context, cluster)
+      yield await measureReadsAndWrites(context, cluster)
     } finally {
       await cluster.stop()
     }
   }
 }
 
-async function readsAndWrites(
+async function measureReadsAndWrites(
   { workspace, seconds }: PointContext,
-  cluster: Cluster,
-  changes: Partial<LoadSpec> = {},
+  cluster: BenchCluster,
+  overrides: Partial<LoadSpec> = {},
 ): Promise<Point> {
   const { clientUrl } = await cluster.leader()
-  const put = { ...specFor(clientUrl, 'PUT', seconds), ...changes }
-  // Every key is there before it is read.
+  const put = { ...specFor(clientUrl, 'PUT', seconds), ...overrides }
+  // Write every key before it is read.
   expectNoErrors(await runLoad(workspace, { ...put, connections: CONNECTIONS, operationsMax: KEYS }))
   await runLoad(workspace, { ...put, seconds: WARM_UP_SECONDS })
   const before = cpuMicros(cluster.pids)
@@ -140,7 +140,7 @@ function specFor(url: string, method: 'PUT' | 'GET', seconds: number): LoadSpec 
   }
 }
 
-/** @throws Error with how many requests failed: a rate that counts them would mean nothing. */
+/** @throws Error if any request failed, because a rate that includes failures is meaningless. */
 export function expectNoErrors(result: LoadResult): LoadResult {
   if (result.errors > 0) throw new Error(`${result.errors} of ${result.operations} requests failed`)
   return result

@@ -1,25 +1,29 @@
-/** Asks a server's DNS for the addresses of each service. Every answer must have all of them. */
+/** The DNS benchmark. It queries the addresses of each service, and checks that every response contains all of them. */
 import { cpuMicros } from '../cpu.ts'
-import { answered } from '../dns-load.ts'
-import type { SiteContext, Values } from '../row.ts'
+import { runDnsLoad } from '../dns-load.ts'
+import type { DeploymentContext, MetricValues } from '../row.ts'
 import { CONNECTIONS } from './replays.ts'
 import { PER_SERVICE, SERVICES } from './services.ts'
 
-/** Where the header of a packet says how many records answer the question. */
-const ANSWER_COUNT_AT = 6
+/** The offset of ANCOUNT, the number of answer records, in a DNS header. */
+const ANCOUNT_OFFSET = 6
 
-export async function lookUpServices({ site: { dns, pids }, effort, onWarm }: SiteContext): Promise<Values> {
+export async function lookUpServices({
+  deployment: { dns, pids },
+  effort,
+  onWarm,
+}: DeploymentContext): Promise<MetricValues> {
   if (dns === undefined) throw new Error('these servers have no DNS')
   const questions = SERVICES.map((name) => ({ type: 'A', name: `${name}.service.${dns.domain}` }) as const)
   const load = { port: dns.port, questions, window: CONNECTIONS }
-  await answered(load, effort.warmUpSeconds * 1000)
+  await runDnsLoad(load, effort.warmUpSeconds * 1000)
   await onWarm?.()
-  let wrong = 0
-  const onAnswer = (packet: Buffer): void => {
-    if (packet.readUInt16BE(ANSWER_COUNT_AT) !== PER_SERVICE) wrong += 1
+  let incorrect = 0
+  const onResponse = (packet: Buffer): void => {
+    if (packet.readUInt16BE(ANCOUNT_OFFSET) !== PER_SERVICE) incorrect += 1
   }
   const [fromMs, before] = [performance.now(), cpuMicros(pids)]
-  const answers = await answered({ ...load, onAnswer }, effort.seconds * 1000)
-  if (wrong > 0) throw new Error(`${wrong} of ${answers} answers did not have ${PER_SERVICE} addresses`)
-  return { rate: (answers * 1000) / (performance.now() - fromMs), cpuMicros: (cpuMicros(pids) - before) / answers }
+  const responses = await runDnsLoad({ ...load, onResponse }, effort.seconds * 1000)
+  if (incorrect > 0) throw new Error(`${incorrect} of ${responses} answers did not have ${PER_SERVICE} addresses`)
+  return { rate: (responses * 1000) / (performance.now() - fromMs), cpuMicros: (cpuMicros(pids) - before) / responses }
 }

@@ -1,32 +1,32 @@
 /**
- * Recorded requests at full speed: which ones each row sends, and what a right answer is.
+ * Benchmarks that replay recorded requests at full speed. Defines each benchmark's requests and how its responses are verified.
  *
- * Reading every answer would take the cores from the servers. So some are read before and after the load. Under load, the status of each
- * counts, and their mean size must be that of the right ones.
+ * Parsing every response would take CPU away from the servers, so a sample is verified before and after the load. Under load, only the
+ * status of each response is checked, and the mean response size must match that of the verified ones.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Connection } from '../clients/connection.ts'
-import { type Filling, type Kind, RECORDINGS, requestOf } from '../clients/requests.ts'
+import { RawConnection } from '../clients/connection.ts'
+import { RECORDINGS, type RequestKind, type RequestValues, requestOf } from '../clients/requests.ts'
 import { cpuMicros } from '../cpu.ts'
 import { runReplay } from '../load.ts'
-import { fillerOf } from '../requests.ts'
-import type { Site, SiteContext, Values } from '../row.ts'
-import { KEYS, PER_SERVICE, SERVICES, someTtl, VALUE_BYTES } from './services.ts'
+import { randomValue } from '../requests.ts'
+import type { Deployment, DeploymentContext, MetricValues } from '../row.ts'
+import { KEYS, PER_SERVICE, randomTtl, SERVICES, VALUE_BYTES } from './services.ts'
 
 export const CONNECTIONS = 64
-/** Of each client's requests. It is even, since GETs and listings take turns where they are mixed. */
-const CHECKED = 20
-/** Less than one instance of a listing. */
+/** How many of each client's requests are verified. It is even, because GETs and listings alternate in the mixed benchmark. */
+const CHECKED_PER_CLIENT = 20
+/** The allowed deviation of the mean response size. It is less than the size of one instance in a listing. */
 const SIZE_TOLERANCE = 0.04
 /**
- * For the connections to open before the load begins, as those of real clients have long been. Otherwise p99 would be that of their first
- * requests, and Consul would spend a second of its time on handshakes.
+ * Time for the connections to open before the load starts, since real clients keep their connections open. Otherwise p99 would reflect the
+ * first requests, and Consul would spend a second of the measurement on handshakes.
  */
 const OPEN_MS = { plain: 1000, tls: 2000 } as const
 
-interface Exchange {
+interface CheckedRequest {
   readonly request: string
-  isRight(body: string): boolean
+  isCorrect(body: string): boolean
 }
 
 interface KeyNode {
@@ -36,73 +36,78 @@ interface KeyNode {
   readonly nodes?: readonly KeyNode[]
 }
 
-export function listServices(context: SiteContext): Promise<Values> {
-  return replay(context, [shuffled(SERVICES).map((name) => listing(context.site, 'fetch', name))])
+export function listServices(context: DeploymentContext): Promise<MetricValues> {
+  return replay(context, [shuffled(SERVICES).map((name) => listRequest(context.deployment, 'fetch', name))])
 }
 
-export function getInstances(context: SiteContext): Promise<Values> {
-  return replay(context, [shuffled(KEYS).map((key) => reading(context.site, 'fetch', key))])
+export function getInstances(context: DeploymentContext): Promise<MetricValues> {
+  return replay(context, [shuffled(KEYS).map((key) => getRequest(context.deployment, 'fetch', key))])
 }
 
-/** The fast path leaves a request with an `StateOrigin` to fastify. */
-export function getRouted(context: SiteContext): Promise<Values> {
-  const { site } = context
-  const exchanges = shuffled(KEYS)
-    .map((key) => reading(site, 'fetch', key))
-    .map((one) => ({ ...one, request: one.request.replace('\r\n\r\n', `\r\norigin: ${site.url}\r\n\r\n`) }))
-  return replay(context, [exchanges])
+/** Adds an `StateOrigin` header, which makes the request bypass the fast path and go through fastify. */
+export function getThroughRouter(context: DeploymentContext): Promise<MetricValues> {
+  const { deployment } = context
+  const checkedRequests = shuffled(KEYS)
+    .map((key) => getRequest(deployment, 'fetch', key))
+    .map((one) => ({ ...one, request: one.request.replace('\r\n\r\n', `\r\norigin: ${deployment.url}\r\n\r\n`) }))
+  return replay(context, [checkedRequests])
 }
 
-export function readAsAll(context: SiteContext): Promise<Values> {
-  const { site } = context
+export function readAsAllClients(context: DeploymentContext): Promise<MetricValues> {
+  const { deployment } = context
   const clients = new Set(RECORDINGS.filter(({ kind }) => kind === 'list').map(({ client }) => client))
-  const exchangesOf = (client: string): readonly Exchange[] =>
+  const requestsFor = (client: string): readonly CheckedRequest[] =>
     shuffled(KEYS).flatMap((key, at) => [
-      reading(site, client, key),
-      listing(site, client, SERVICES[at % SERVICES.length] as string),
+      getRequest(deployment, client, key),
+      listRequest(deployment, client, SERVICES[at % SERVICES.length] as string),
     ])
-  return replay(context, [...clients].map(exchangesOf))
+  return replay(context, [...clients].map(requestsFor))
 }
 
-export function putInstances(context: SiteContext): Promise<Values> {
-  // Each key comes twice, so that a write does not bring the value that it has.
-  const exchanges = shuffled([...KEYS, ...KEYS]).map((key): Exchange => {
-    const value = fillerOf(VALUE_BYTES)
+export function putInstances(context: DeploymentContext): Promise<MetricValues> {
+  // Each key appears twice with different values, so that no write repeats the key's current value.
+  const checkedRequests = shuffled([...KEYS, ...KEYS]).map((key): CheckedRequest => {
+    const value = randomValue(VALUE_BYTES)
     return {
-      request: requestTo(context.site, 'fetch', 'put', { path: `/v2/keys${key}`, value, ttl: someTtl() }),
-      isRight: (body) => isInstance(nodeOf(body)) && nodeOf(body).value === value,
+      request: requestTo(context.deployment, 'fetch', 'put', { path: `/v2/keys${key}`, value, ttl: randomTtl() }),
+      isCorrect: (body) => isInstance(nodeOf(body)) && nodeOf(body).value === value,
     }
   })
-  return replay(context, [exchanges], context.effort.settleSeconds)
+  return replay(context, [checkedRequests], context.effort.settleSeconds)
 }
 
-export function askHealth(context: SiteContext): Promise<Values> {
-  const exchangeOf = (name: string): Exchange => ({
-    request: requestTo(context.site, 'curl', 'health', { path: `/v1/health/service/${name}` }),
-    isRight(body) {
+export function queryHealth(context: DeploymentContext): Promise<MetricValues> {
+  const requestFor = (name: string): CheckedRequest => ({
+    request: requestTo(context.deployment, 'curl', 'health', { path: `/v1/health/service/${name}` }),
+    isCorrect(body) {
       const entries: readonly { Service: { Service: string } }[] = JSON.parse(body)
       return entries.length === PER_SERVICE && entries.every(({ Service }) => Service.Service === name)
     },
   })
-  return replay(context, [shuffled(SERVICES).map(exchangeOf)])
+  return replay(context, [shuffled(SERVICES).map(requestFor)])
 }
 
-/** In one piece, as all requests of these rows were recorded. */
-export function requestTo({ url, login }: Site, client: string, kind: Kind, filling: Omit<Filling, 'host'>): string {
+/** Returns the request as one string. All requests of these benchmarks were recorded as a single packet. */
+export function requestTo(
+  { url, login }: Deployment,
+  client: string,
+  kind: RequestKind,
+  filling: Omit<RequestValues, 'host'>,
+): string {
   return requestOf(client, kind, { host: new URL(url).host, login, ...filling }).join('')
 }
 
-function reading(site: Site, client: string, key: string): Exchange {
+function getRequest(deployment: Deployment, client: string, key: string): CheckedRequest {
   return {
-    request: requestTo(site, client, 'get', { path: `/v2/keys${key}` }),
-    isRight: (body) => isInstance(nodeOf(body)) && nodeOf(body).key === key,
+    request: requestTo(deployment, client, 'get', { path: `/v2/keys${key}` }),
+    isCorrect: (body) => isInstance(nodeOf(body)) && nodeOf(body).key === key,
   }
 }
 
-function listing(site: Site, client: string, name: string): Exchange {
+function listRequest(deployment: Deployment, client: string, name: string): CheckedRequest {
   return {
-    request: requestTo(site, client, 'list', { path: `/v2/keys/services/${name}` }),
-    isRight(body) {
+    request: requestTo(deployment, client, 'list', { path: `/v2/keys/services/${name}` }),
+    isCorrect(body) {
       const { key, nodes = [] } = nodeOf(body)
       return key === `/services/${name}` && nodes.length === PER_SERVICE && nodes.every(isInstance)
     },
@@ -122,47 +127,51 @@ function shuffled(names: readonly string[]): readonly string[] {
   return ranked.sort((a, b) => a.rank - b.rank).map(({ name }) => name)
 }
 
-/** @param groups The exchanges of each client. @param settleSeconds Of further warm-up, which the write path needs. */
+/** @param groups The requests of each client. @param settleSeconds Extra warm-up time, which the write path needs. */
 async function replay(
-  { site, workspace, effort, onWarm }: SiteContext,
-  groups: readonly (readonly Exchange[])[],
+  { deployment, workspace, effort, onWarm }: DeploymentContext,
+  groups: readonly (readonly CheckedRequest[])[],
   settleSeconds = 0,
-): Promise<Values> {
+): Promise<MetricValues> {
   const requests = groups.map((group) => group.map(({ request }) => request))
   const load = (seconds: number, afterMs = 0) =>
-    runReplay(workspace, { url: site.url, connections: CONNECTIONS, seconds, fromMs: Date.now() + afterMs }, requests)
-  await check(site, groups)
+    runReplay(
+      workspace,
+      { url: deployment.url, connections: CONNECTIONS, seconds, fromMs: Date.now() + afterMs },
+      requests,
+    )
+  await verifyResponses(deployment, groups)
   await load(settleSeconds + effort.warmUpSeconds)
-  const openMs = site.url.startsWith('https:') ? OPEN_MS.tls : OPEN_MS.plain
+  const openMs = deployment.url.startsWith('https:') ? OPEN_MS.tls : OPEN_MS.plain
   const [before, { operations, seconds, p99Ms, errors, bytes }] = await Promise.all([
     sleep(openMs)
       .then(onWarm)
-      .then(() => cpuMicros(site.pids)),
+      .then(() => cpuMicros(deployment.pids)),
     load(effort.seconds, openMs),
   ])
-  const cpu = cpuMicros(site.pids) - before
+  const cpu = cpuMicros(deployment.pids) - before
   if (operations === 0) throw new Error('no request was answered in time')
   if (errors > 0) throw new Error(`${errors} of ${operations} requests failed`)
-  const [size, rightSize] = [bytes / operations, await check(site, groups)]
-  // When the load ends, each connection may have one answer that is not counted.
-  if (Math.abs(size / rightSize - 1) > SIZE_TOLERANCE + CONNECTIONS / operations) {
-    throw new Error(`answers under load had ${size.toFixed(0)} bytes, and right ones have ${rightSize.toFixed(0)}`)
+  const [size, expectedSize] = [bytes / operations, await verifyResponses(deployment, groups)]
+  // When the load ends, each connection may have one response that is not counted.
+  if (Math.abs(size / expectedSize - 1) > SIZE_TOLERANCE + CONNECTIONS / operations) {
+    throw new Error(`answers under load had ${size.toFixed(0)} bytes, and right ones have ${expectedSize.toFixed(0)}`)
   }
   return { rate: operations / seconds, p99Ms, cpuMicros: cpu / operations, answerBytes: size }
 }
 
-/** @returns the mean size of the answers. @throws Error when one is wrong. */
-async function check({ url }: Site, groups: readonly (readonly Exchange[])[]): Promise<number> {
+/** @returns The mean size of the responses. @throws Error if a response is incorrect. */
+async function verifyResponses({ url }: Deployment, groups: readonly (readonly CheckedRequest[])[]): Promise<number> {
   let sum = 0
   for (const group of groups) {
-    using connection = new Connection(url)
-    for (const { request, isRight } of group.slice(0, CHECKED)) {
+    using connection = new RawConnection(url)
+    for (const { request, isCorrect } of group.slice(0, CHECKED_PER_CLIENT)) {
       const { status, body, bytes } = await connection.send(request)
-      if (status !== 200 || !isRight(body)) {
+      if (status !== 200 || !isCorrect(body)) {
         throw new Error(`a wrong answer to ${request.split('\r\n')[0]}: ${status} ${body.slice(0, 200)}`)
       }
       sum += bytes
     }
   }
-  return sum / (groups.length * CHECKED)
+  return sum / (groups.length * CHECKED_PER_CLIENT)
 }

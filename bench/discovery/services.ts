@@ -1,15 +1,15 @@
-/** The 100 services of 20 instances that the rows of discovery read, and how they get into each kind of server. */
+/** The test data of the discovery benchmarks (100 services of 20 instances), and functions that load it into each kind of server. */
 import { randomInt } from 'node:crypto'
 import { keysOf } from '../../src/catalog/layouts/keys.ts'
 import { makeInstance } from '../../src/catalog/record.ts'
-import { fillerOf, put } from '../requests.ts'
+import { put, randomValue } from '../requests.ts'
 import { inBatches } from '../rows/tokens.ts'
 
 export const PER_SERVICE = 20
 export const VALUE_BYTES = 256
 /** Longer than any round. */
 const TTL_SECONDS = 86_400
-/** Real instances renew at different times, so their dates differ. */
+/** TTLs vary by this much, because real instances renew at different times and so have different expiration times. */
 const SPREAD_SECONDS = 30
 
 export const SERVICES = Array.from({ length: 100 }, (_, at) => `s${at}`)
@@ -24,25 +24,25 @@ const INSTANCES = SERVICES.flatMap((name, service) =>
 )
 export const KEYS = INSTANCES.map(({ name, id }) => `/services/${name}/${id}`)
 
-export function someTtl(): number {
+export function randomTtl(): number {
   return TTL_SECONDS + randomInt(SPREAD_SECONDS)
 }
 
-/** One key with a random value for each instance. */
+/** Writes one key with a random value for each instance. */
 export async function fillKeys(url: string): Promise<void> {
-  await inBatches(KEYS, (key) => create(url, key, fillerOf(VALUE_BYTES)))
+  await inBatches(KEYS, (key) => create(url, key, randomValue(VALUE_BYTES)))
 }
 
-/** The keys that an agent writes, since the catalog would skip random values. */
+/** Writes the same keys as an agent would, because the catalog ignores random values. */
 export async function fillCatalog(url: string): Promise<void> {
   const keys = INSTANCES.flatMap((one) => {
-    const place = { prefix: '/services', domain: '', exposedPort: one.port }
-    return keysOf(makeInstance({ ...one, ttl: TTL_SECONDS }), ['registrator'], place)
+    const layoutOptions = { prefix: '/services', domain: '', exposedPort: one.port }
+    return keysOf(makeInstance({ ...one, ttl: TTL_SECONDS }), ['registrator'], layoutOptions)
   })
   await inBatches(keys, ({ path, value }) => create(url, path, encodeURIComponent(value)))
 }
 
-/** Straight into the catalog, as the agents of those machines would write them. */
+/** Registers the instances directly in Consul's catalog, as the machines' agents would. */
 export async function fillConsul(url: string): Promise<void> {
   await inBatches(INSTANCES, async ({ name, id, host, port }) => {
     const body = JSON.stringify({
@@ -51,13 +51,13 @@ export async function fillConsul(url: string): Promise<void> {
       Service: { ID: name, Service: name, Address: host, Port: port },
       Check: { CheckID: `service:${name}`, Name: name, ServiceID: name, Status: 'passing' },
     })
-    const answer = await fetch(`${url}/v1/catalog/register`, { method: 'PUT', body })
-    const text = await answer.text()
-    if (!answer.ok) throw new Error(`Consul refused an instance: ${text}`)
+    const response = await fetch(`${url}/v1/catalog/register`, { method: 'PUT', body })
+    const text = await response.text()
+    if (!response.ok) throw new Error(`Consul refused an instance: ${text}`)
   })
 }
 
 async function create(url: string, key: string, value: string): Promise<void> {
-  const status = await put(`${url}/v2/keys${key}`, value, someTtl())
+  const status = await put(`${url}/v2/keys${key}`, value, randomTtl())
   if (status !== 201) throw new Error(`writing ${key} was answered with ${status}`)
 }

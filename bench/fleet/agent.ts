@@ -1,8 +1,8 @@
 /**
- * One simulated agent. Its heartbeat, its choice of member and its retries are the code of `muster register`.
+ * A simulated agent. It uses the real heartbeat, member selection and retry code of `muster register`.
  *
- * Simulated are its connections, its stream of drains, and its instances, which have no checks. `tests/e2e/services/fleet.test.ts`
- * holds its requests against those of a real agent.
+ * Its connections, its watch on drains and its instances (which have no health checks) are simulated. `tests/e2e/services/fleet.test.ts`
+ * compares its requests with those of a real agent.
  */
 import type { SecureContext, TLSSocket } from 'node:tls'
 import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
@@ -23,35 +23,35 @@ import { Http } from '../../src/client/transport/http.ts'
 import { POLL_MS_DEFAULT } from '../../src/client/watch/poll.ts'
 import { streamTarget } from '../../src/client/watch/stream.ts'
 import { backoffMs, pause } from '../../src/platform/backoff.ts'
-import { BareWire } from './bare-wire.ts'
-import { type Change, type FleetSpec, nowMs, PER_AGENT, serviceOf } from './spec.ts'
+import { RawTlsTransport } from './raw-transport.ts'
+import { type FleetSpec, type HealthChange, nowMs, PER_AGENT, serviceOf } from './spec.ts'
 
 const SETTINGS = resolveAnnounceOptions({})
-const NEVER = new AbortController().signal
+const NEVER_ABORTED = new AbortController().signal
 const ATTEMPTS_MAX = 20
 
-class Instance implements Renewable {
+class SimulatedInstance implements Renewable {
   readonly ttl = SETTINGS.ttl
   readonly service: number
   readonly id: string
-  /** The directory of its service's drains. */
-  readonly drains: string
+  /** The directory that holds the drain markers of the instance's service. */
+  readonly drainPath: string
   aliveKeys: readonly PlacedKey[]
-  /** How often a heartbeat did not find its keys as they were written. */
+  /** How many times a heartbeat found the instance's keys missing or changed. */
   lost = 0
-  /** Until then a heartbeat may have crossed a change. */
-  doubtedUntilMs = 0
+  /** Until this time a failed renewal is not counted, because the heartbeat may have raced with a health change. */
+  ignoreMissesUntilMs = 0
   readonly #number: number
 
   constructor(number: number, instances: number) {
     this.#number = number
     this.service = serviceOf(number, instances)
     this.id = `machine-${Math.floor(number / PER_AGENT)}:service-${this.service}:8080`
-    this.drains = drainDirectory(SETTINGS.prefix, `service-${this.service}`)
-    this.aliveKeys = this.keysWhen('passing')
+    this.drainPath = drainDirectory(SETTINGS.prefix, `service-${this.service}`)
+    this.aliveKeys = this.keysForStatus('passing')
   }
 
-  keysWhen(status: InstanceStatus): readonly PlacedKey[] {
+  keysForStatus(status: InstanceStatus): readonly PlacedKey[] {
     const [name, agent] = [`service-${this.service}`, `machine-${Math.floor(this.#number / PER_AGENT)}`]
     const host = `10.${this.#number >> 16}.${(this.#number >> 8) & 255}.${this.#number & 255}`
     const instance = makeInstance({
@@ -66,7 +66,7 @@ class Instance implements Renewable {
     return keysOf({ ...instance, agent, status, since }, SETTINGS.layouts, { ...SETTINGS, exposedPort: 8080 })
   }
 
-  /** An instance that is lost is counted, and stays lost. */
+  /** A lost instance is only counted. It is not registered again. */
   readonly settledKeys = undefined
 
   recovered(): void {}
@@ -76,109 +76,114 @@ class Instance implements Renewable {
   missed(): void {}
 
   refreshAlone(): void {
-    if (nowMs() > this.doubtedUntilMs) this.lost += 1
+    if (nowMs() > this.ignoreMissesUntilMs) this.lost += 1
   }
 }
 
 export class SimulatedAgent {
-  readonly instances: readonly Instance[]
-  readonly #wire: BareWire
+  readonly instances: readonly SimulatedInstance[]
+  readonly #transport: RawTlsTransport
   readonly #http: Http
   readonly #client: Keys
   readonly #store: KeyStore
   readonly #options: ClientOptions
-  readonly #ends = new DisposableStack()
+  readonly #disposables = new DisposableStack()
   #stream: TLSSocket | undefined
 
-  constructor(number: number, token: string, trust: SecureContext, { endpoints, instances }: FleetSpec) {
+  constructor(number: number, token: string, secureContext: SecureContext, { endpoints, instances }: FleetSpec) {
     this.#options = { endpoints, lean: true }
-    this.#wire = new BareWire(trust, token)
-    this.#http = new Http(this.#options, () => this.#wire)
+    this.#transport = new RawTlsTransport(secureContext, token)
+    this.#http = new Http(this.#options, () => this.#transport)
     this.#client = new Keys(this.#http, new Prefix(''))
     this.#store = clientStore(this.#client, requestTimeoutMs(SETTINGS.refreshMs))
-    this.instances = Array.from({ length: PER_AGENT }, (_, at) => new Instance(number * PER_AGENT + at, instances))
+    this.instances = Array.from(
+      { length: PER_AGENT },
+      (_, at) => new SimulatedInstance(number * PER_AGENT + at, instances),
+    )
   }
 
-  /** The member that it uses. */
+  /** The URL of the member that the agent currently uses. */
   get endpoint(): string {
     return this.#http.endpoints.current
   }
 
-  async begin(): Promise<void> {
+  async start(): Promise<void> {
     const heartbeat = new Heartbeat(this.#store, SETTINGS.refreshMs)
     let index = 0
     for (const instance of this.instances) {
-      await persist(() => this.#store.read(`${instance.drains}/${instance.id}`, NEVER))
+      await withRetry(() => this.#store.read(`${instance.drainPath}/${instance.id}`, NEVER_ABORTED))
       for (const key of instance.aliveKeys) index = await this.#write(key)
-      this.#ends.defer(heartbeat.join(instance))
+      this.#disposables.defer(heartbeat.join(instance))
     }
-    for (const { drains } of this.instances) {
-      await persist(() => this.#client.get(drains, { recursive: true, quorum: true })).catch((error) => {
+    for (const { drainPath } of this.instances) {
+      await withRetry(() => this.#client.get(drainPath, { recursive: true, quorum: true })).catch((error) => {
         if (!isNotFoundError(error)) throw error
       })
     }
-    this.#ends.adopt(new EndpointSync(this.#http, new Members(this.#http), this.#options), (sync) => sync.close())
+    this.#disposables.adopt(new EndpointSync(this.#http, new Members(this.#http), this.#options), (sync) =>
+      sync.close(),
+    )
     await new Promise<void>((opened) => void this.#watchDrains(index + 1, opened))
   }
 
   close(): Promise<void> {
-    this.#ends.dispose()
+    this.#disposables.dispose()
     this.#stream?.destroy()
     return this.#http.close()
   }
 
-  /** As `watchBatches` of the client does, for directories in which nothing happens. */
+  /** Imitates the client's `watchBatches` for directories that have no events. */
   async #watchDrains(from: number, opened: () => void): Promise<void> {
     const http = this.#http
-    const paths = this.instances.map(({ drains }) => drains)
-    for (let next = from, failures = 0; !this.#ends.disposed; ) {
+    const paths = this.instances.map(({ drainPath }) => drainPath)
+    for (let next = from, failures = 0; !this.#disposables.disposed; ) {
       const endpoint = http.endpoints.pick([])
       const target = streamTarget(paths, { recursive: true, waitIndex: next, pollMs: POLL_MS_DEFAULT }, true)
-      const isMoving = (): boolean => http.hasRenewed && http.endpoints.current !== endpoint
-      const socket = await this.#wire.open(endpoint, true)
+      const shouldSwitchMember = (): boolean => http.hasRenewed && http.endpoints.current !== endpoint
+      const socket = await this.#transport.open(endpoint, true)
       this.#stream = socket
       socket.on('data', (text: string) => {
-        if (/^HTTP\/1.1 [^2]/.test(text) || isMoving()) return void socket.destroy()
+        if (/^HTTP\/1.1 [^2]/.test(text) || shouldSwitchMember()) return void socket.destroy()
         next = Math.max(next, Number(/"index":(\d+)/.exec(text)?.[1] ?? 0) + 1)
         failures = 0
         http.streams.recordAttempt(true)
         opened()
       })
-      socket.write(this.#wire.textOf(endpoint, { method: 'GET', target }))
+      socket.write(this.#transport.serializeRequest(endpoint, { method: 'GET', target }))
       const endPoll = http.beginPoll()
       if (!socket.destroyed) await new Promise((ended) => socket.on('close', ended))
       endPoll()
-      if (isMoving()) continue
+      if (shouldSwitchMember()) continue
       const error = asClientError(new Error('the stream has ended'), endpoint, true)
       http.failOver(endpoint, error)
       await http.backOff({ method: 'GET', target }, ++failures, error)
     }
   }
 
-  /** Makes an instance fail its check, or pass it again, with the requests of a registration. */
-  async flip(instance: Instance): Promise<Change> {
+  /** Switches an instance between passing and critical, with the same requests as a real registration. */
+  async toggleHealth(instance: SimulatedInstance): Promise<HealthChange> {
     const [, address] = instance.aliveKeys
-    const keys = instance.keysWhen(address === undefined ? 'passing' : 'critical')
+    const keys = instance.keysForStatus(address === undefined ? 'passing' : 'critical')
     const [record] = keys as [PlacedKey]
     const change = { service: instance.service, index: 0, sentMs: 0 }
-    instance.doubtedUntilMs = Number.POSITIVE_INFINITY
-    await persist(() => this.#store.read(record.path, NEVER))
+    instance.ignoreMissesUntilMs = Number.POSITIVE_INFINITY
+    await withRetry(() => this.#store.read(record.path, NEVER_ABORTED))
     for (const key of keys) {
       change.sentMs = nowMs()
       change.index = await this.#write(key)
     }
-    if (address !== undefined) await persist(() => this.#store.removeIf(address.path, address.value, NEVER))
+    if (address !== undefined) await withRetry(() => this.#store.removeIf(address.path, address.value, NEVER_ABORTED))
     instance.aliveKeys = keys
-    instance.doubtedUntilMs = nowMs() + SETTINGS.refreshMs
+    instance.ignoreMissesUntilMs = nowMs() + SETTINGS.refreshMs
     return change
   }
 
   async #write({ path, value }: PlacedKey): Promise<number> {
-    return (await persist(() => this.#client.set(path, value, { ttl: SETTINGS.ttl, brief: true }))).index
+    return (await withRetry(() => this.#client.set(path, value, { ttl: SETTINGS.ttl, brief: true }))).index
   }
 }
 
-async function persist<T>(send: () => Promise<T>): Promise<T> {
+async function withRetry<T>(send: () => Promise<T>): Promise<T> {
   for (let failures = 1; ; failures += 1) {
     try {
       return await send()

@@ -1,23 +1,23 @@
-/** Who reads while the fleet runs: a blocking query of Consul's API for each service, and a steady flow of DNS questions. */
+/** The read load while the fleet runs: one Consul blocking query per service, and DNS queries at a steady rate. */
 import { createSocket } from 'node:dgram'
 import { decode, encode } from 'dns-packet'
 import { Agent } from 'undici'
 import { pause } from '../../src/platform/backoff.ts'
-import { type Change, type FleetSpec, nowMs } from './spec.ts'
+import { type FleetSpec, type HealthChange, nowMs } from './spec.ts'
 
-const DNS_EVERY_MS = 5
+const DNS_INTERVAL_MS = 5
 const RETRY_MS = 100
-const RCODE = 0xf
+const RCODE_MASK = 0xf
 const SERVFAIL = 2
 
-export class Readers {
-  /** DNS answers with addresses, and without. */
+export class FleetReaders {
+  /** Counts of DNS responses with addresses (`good`) and without (`bad`). */
   readonly dns = { good: 0, bad: 0 }
-  /** By service: its answers, in order. */
-  readonly #answers: { readonly index: number; readonly atMs: number }[][]
+  /** The responses to the blocking queries of each service, in order. */
+  readonly #responses: { readonly index: number; readonly atMs: number }[][]
   readonly #dispatcher: Agent
   readonly #socket = createSocket('udp4')
-  readonly #asking: NodeJS.Timeout
+  readonly #dnsTimer: NodeJS.Timeout
   #isClosed = false
 
   constructor(
@@ -27,35 +27,35 @@ export class Readers {
     services: number,
   ) {
     this.#dispatcher = new Agent({ connect: { ca }, headersTimeout: 0 })
-    this.#answers = Array.from({ length: services }, () => [])
+    this.#responses = Array.from({ length: services }, () => [])
     for (let service = 0; service < services; service += 1) void this.#follow(service, endpoints, token)
     this.#socket.on('message', (packet) => {
       const { flags = 0, answers = [] } = decode(packet)
-      // A member that has just started sends its clients to the next one.
-      if ((flags & RCODE) !== SERVFAIL) this.dns[answers.length > 0 ? 'good' : 'bad'] += 1
+      // A member that has just started returns SERVFAIL, so that clients try the next member. This is not counted.
+      if ((flags & RCODE_MASK) !== SERVFAIL) this.dns[answers.length > 0 ? 'good' : 'bad'] += 1
     })
-    let asked = 0
-    this.#asking = setInterval(() => {
-      asked += 1
+    let queryCount = 0
+    this.#dnsTimer = setInterval(() => {
+      queryCount += 1
       const name = `service-${Math.floor(Math.random() * services)}.service.muster`
-      const packet = encode({ type: 'query', id: asked & 0xffff, questions: [{ type: 'A', name }] })
-      this.#socket.send(packet, dnsPorts[asked % dnsPorts.length], '127.0.0.1')
-    }, DNS_EVERY_MS)
+      const packet = encode({ type: 'query', id: queryCount & 0xffff, questions: [{ type: 'A', name }] })
+      this.#socket.send(packet, dnsPorts[queryCount % dnsPorts.length], '127.0.0.1')
+    }, DNS_INTERVAL_MS)
   }
 
-  get haveAllAnswers(): boolean {
-    return this.#answers.every((answers) => answers.length > 0)
+  get haveAllResponded(): boolean {
+    return this.#responses.every((answers) => answers.length > 0)
   }
 
-  /** From sending a change until an answer that holds it has arrived completely. Infinite: none has. */
-  delayMsOf({ service, index, sentMs }: Change): number {
-    const answer = this.#answers[service]?.find((one) => one.index >= index && one.atMs >= sentMs)
-    return (answer?.atMs ?? Number.POSITIVE_INFINITY) - sentMs
+  /** The time from sending a change until a response that includes it has fully arrived. Infinity if none has. */
+  delayMsOf({ service, index, sentMs }: HealthChange): number {
+    const response = this.#responses[service]?.find((one) => one.index >= index && one.atMs >= sentMs)
+    return (response?.atMs ?? Number.POSITIVE_INFINITY) - sentMs
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true
-    clearInterval(this.#asking)
+    clearInterval(this.#dnsTimer)
     this.#socket.close()
     await this.#dispatcher.destroy()
   }
@@ -72,7 +72,7 @@ export class Readers {
         for await (const _ of body);
         if (statusCode !== 200) throw new Error(`status ${statusCode}`)
         index = Number(headers['x-consul-index'])
-        this.#answers[service]?.push({ index, atMs: nowMs() })
+        this.#responses[service]?.push({ index, atMs: nowMs() })
       } catch {
         at += 1
         await pause(RETRY_MS)

@@ -1,7 +1,7 @@
 /**
- * A process full of real agents, put together as `muster register` does it, and the network between them and the members.
+ * A worker process that runs many real agents, assembled as in `muster register`, and TCP relays between them and the members.
  *
- * While that is cut it swallows everything. No connection survives the cut, as behind a firewall that has lost its state.
+ * During a simulated partition the relays drop all data. No connection survives the partition, as with a firewall that has lost its state.
  */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
@@ -12,33 +12,33 @@ import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-
 import { resolveService } from '../../src/agents/register/service.ts'
 import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
 import { MusterClient } from '../../src/client/client.ts'
-import { type FleetSpec, PER_AGENT, serviceOf, type Traffic } from './spec.ts'
+import { type AgentTraffic, type FleetSpec, PER_AGENT, serviceOf } from './spec.ts'
 
-/** Agents that begin side by side. */
-const AT_ONCE = 4
+/** The number of agents that start concurrently. */
+const START_CONCURRENCY = 4
 const settings = resolveAnnounceOptions({})
 
 const [spec] = (await once(process, 'message')) as [FleetSpec]
 const sockets = new Set<Socket>()
-let isCut = false
+let isPartitioned = false
 let traffic = { connections: 0, requests: 0 }
-const endpoints = await Promise.all(spec.endpoints.map(relayTo))
-const waiting = spec.tokens.entries()
+const endpoints = await Promise.all(spec.endpoints.map(startRelay))
+const pendingTokens = spec.tokens.entries()
 await Promise.all(
-  Array.from({ length: AT_ONCE }, async () => {
-    for (const [number, token] of waiting) await startAgent(number, token)
+  Array.from({ length: START_CONCURRENCY }, async () => {
+    for (const [number, token] of pendingTokens) await startAgent(number, token)
   }),
 )
 process.on('disconnect', () => process.exit())
-process.on('message', (order) => {
-  isCut = order === 'cut'
-  if (order === 'mend') for (const socket of sockets) socket.destroy()
+process.on('message', (command) => {
+  isPartitioned = command === 'cut'
+  if (command === 'mend') for (const socket of sockets) socket.destroy()
   report()
 })
 report()
 
 function report(): void {
-  process.send?.(traffic satisfies Traffic)
+  process.send?.(traffic satisfies AgentTraffic)
   traffic = { connections: 0, requests: 0 }
 }
 
@@ -57,22 +57,24 @@ async function startAgent(number: number, token: string): Promise<void> {
   await agent.settled()
 }
 
-async function relayTo(endpoint: string): Promise<string> {
-  const server = createServer({ noDelay: true }, (near) => {
+async function startRelay(endpoint: string): Promise<string> {
+  const server = createServer({ noDelay: true }, (agentSocket) => {
     traffic.connections += 1
-    const far = isCut ? undefined : connect({ host: '127.0.0.1', port: Number(new URL(endpoint).port), noDelay: true })
-    carry(near, far)
-    if (far !== undefined) carry(far, near)
+    const memberSocket = isPartitioned
+      ? undefined
+      : connect({ host: '127.0.0.1', port: Number(new URL(endpoint).port), noDelay: true })
+    forward(agentSocket, memberSocket)
+    if (memberSocket !== undefined) forward(memberSocket, agentSocket)
   }).listen({ host: '127.0.0.1', port: 0, backlog: 4096 })
   await once(server, 'listening')
   return `https://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-function carry(from: Socket, to: Socket | undefined): void {
+function forward(from: Socket, to: Socket | undefined): void {
   sockets.add(from)
-  from.on('data', (bytes) => isCut || to?.write(bytes)).on('error', () => {})
+  from.on('data', (bytes) => isPartitioned || to?.write(bytes)).on('error', () => {})
   from.on('close', () => {
     sockets.delete(from)
-    if (!isCut) to?.destroy()
+    if (!isPartitioned) to?.destroy()
   })
 }

@@ -1,4 +1,4 @@
-/** Three members as a fleet has them: TLS for clients and between members, DNS, and 1 GiB each. */
+/** Starts three members configured for a fleet: client and peer TLS, DNS, and 1 GiB of memory each. */
 import { freePort } from '../../tests/support/free-port.ts'
 import type { Contender } from '../contenders.ts'
 import { startWithTls, type TlsCluster } from '../tls-cluster.ts'
@@ -10,14 +10,14 @@ export interface SecureCluster extends TlsCluster {
   readonly dnsPorts: readonly number[]
 }
 
-/** @param flagsFor More flags for a member, by its URL without TLS. */
-export async function startSecure(
-  plain: Contender,
+/** @param flagsFor Returns extra flags for a member, given its plain HTTP URL. */
+export async function startSecureCluster(
+  base: Contender,
   workspace: Workspace,
   flagsFor: (url: string) => readonly string[] = () => [],
 ): Promise<SecureCluster> {
   const dnsPorts = await Promise.all(Array.from({ length: 3 }, freePort))
-  const started = await startWithTls(plain, workspace, dnsPorts.length, (url, at) => [
+  const started = await startWithTls(base, workspace, dnsPorts.length, (url, at) => [
     ...flagsFor(url),
     `--listen-dns=127.0.0.1:${dnsPorts[at]}`,
     `--memory-limit-bytes=${MEMORY_BYTES}`,

@@ -1,62 +1,62 @@
-/** What the rows of fleets and the processes that hold their agents say to each other. */
+/** The messages between the fleet benchmarks and the worker processes that run their agents. */
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import process from 'node:process'
 
-/** Instances of an agent, each of another service, and of a service. */
+/** Instances per agent (each of a different service), and instances per service. */
 export const PER_AGENT = 10
 export const PER_SERVICE = 100
 
 export interface FleetSpec {
   readonly endpoints: readonly string[]
   readonly ca: string
-  /** Of the whole fleet. */
+  /** The number of instances in the whole fleet. */
   readonly instances: number
   /** The number of this process's first agent, and a token for each of its agents. */
   readonly first: number
   readonly tokens: readonly string[]
 }
 
-/** The write that shows a change to readers. */
-export interface Change {
+/** The write that makes a health change visible to readers. */
+export interface HealthChange {
   readonly service: number
   readonly index: number
   readonly sentMs: number
 }
 
-/** The answer to every message. The first comes when all agents run, and changes begin with the second message. */
-export interface Report {
-  /** Heartbeats that missed an instance. */
+/** A worker's reply to every message. The first reply is sent when all agents are running. Health changes start after the second message. */
+export interface WorkerReport {
+  /** The number of times that a heartbeat found an instance missing. */
   readonly lost: number
-  /** The member of each agent. */
+  /** The URL of the member that each agent uses. */
   readonly endpoints: readonly string[]
-  /** Since the last report. */
-  readonly changes: readonly Change[]
+  /** The changes since the previous report. */
+  readonly changes: readonly HealthChange[]
 }
 
-/** What real agents have opened and sent since their last answer. */
-export interface Traffic {
+/** The connections opened and requests sent by real agents since the worker's previous reply. */
+export interface AgentTraffic {
   readonly connections: number
   readonly requests: number
 }
 
-export async function ask<Answer = Report>(
+export async function callWorker<Reply = WorkerReport>(
   worker: ChildProcess,
   message: FleetSpec | 'report' | 'cut' | 'mend',
-): Promise<Answer> {
-  const ended = new AbortController()
-  const end = (): void => ended.abort(new Error('a process of agents has ended'))
-  worker.once('exit', end).send(message, (error) => error && end())
-  const [answer] = await once(worker, 'message', { signal: ended.signal })
-  worker.off('exit', end)
-  return answer
+): Promise<Reply> {
+  const abortController = new AbortController()
+  const onExit = (): void => abortController.abort(new Error('a process of agents has ended'))
+  worker.once('exit', onExit).send(message, (error) => error && onExit())
+  const [reply] = await once(worker, 'message', { signal: abortController.signal })
+  worker.off('exit', onExit)
+  return reply
 }
 
 export function serviceOf(instance: number, instances: number): number {
   return instance % (instances / PER_SERVICE)
 }
 
-/** The same clock in all processes. */
+/** A monotonic clock that is the same in all processes. */
 export function nowMs(): number {
   return Number(process.hrtime.bigint()) / 1e6
 }

@@ -1,30 +1,32 @@
-/** A process that holds a part of the fleet's agents. One process could not have all their connections open. */
+/** A worker process that runs part of the fleet's simulated agents. A single process could not keep all their connections open. */
 
 import { once } from 'node:events'
 import process from 'node:process'
 import { createSecureContext } from 'node:tls'
 import { SimulatedAgent } from './agent.ts'
-import { type Change, type FleetSpec, PER_AGENT, type Report } from './spec.ts'
+import { type FleetSpec, type HealthChange, PER_AGENT, type WorkerReport } from './spec.ts'
 
-/** Agents that begin side by side. */
-const AT_ONCE = 48
-/** Of the instances, each minute. */
-const CHANGING_SHARE = 1 / 100
-/** Instances that are critical at a time. */
+/** The number of agents that start concurrently. */
+const START_CONCURRENCY = 48
+/** The fraction of instances that change health each minute. */
+const CHANGE_RATIO_PER_MINUTE = 1 / 100
+/** The maximum number of instances that are critical at a time. */
 const CRITICAL_MAX = 10
 
 const [spec] = (await once(process, 'message')) as [FleetSpec]
-const trust = createSecureContext({ ca: spec.ca })
-const agents = spec.tokens.map((token, at) => new SimulatedAgent(spec.first + at, token, trust, spec))
-const changes: Change[] = []
-const waiting = agents.values()
+const secureContext = createSecureContext({ ca: spec.ca })
+const agents = spec.tokens.map((token, at) => new SimulatedAgent(spec.first + at, token, secureContext, spec))
+const changes: HealthChange[] = []
+const pendingAgents = agents.values()
 await Promise.all(
-  Array.from({ length: AT_ONCE }, async () => {
-    for (const agent of waiting) await agent.begin()
+  Array.from({ length: START_CONCURRENCY }, async () => {
+    for (const agent of pendingAgents) await agent.start()
   }),
 )
 process.on('message', report)
-process.once('message', () => setInterval(change, 60_000 / (agents.length * PER_AGENT * CHANGING_SHARE)))
+process.once('message', () =>
+  setInterval(changeOneInstance, 60_000 / (agents.length * PER_AGENT * CHANGE_RATIO_PER_MINUTE)),
+)
 process.on('disconnect', () => process.exit())
 report()
 
@@ -34,19 +36,20 @@ function report(): void {
     lost,
     endpoints: agents.map(({ endpoint }) => endpoint),
     changes: changes.splice(0),
-  } satisfies Report)
+  } satisfies WorkerReport)
 }
 
-const critical: (() => Promise<Change>)[] = []
-const taken = new Set<object>()
+const recoveries: (() => Promise<HealthChange>)[] = []
+const inUse = new Set<object>()
 
-/** One instance fails, or the one that failed first comes back. */
-async function change(): Promise<void> {
-  if (critical.length >= CRITICAL_MAX) return void changes.push(await (critical.shift() as () => Promise<Change>)())
+/** Makes a random instance critical or, once `CRITICAL_MAX` are, lets the oldest critical instance recover. */
+async function changeOneInstance(): Promise<void> {
+  if (recoveries.length >= CRITICAL_MAX)
+    return void changes.push(await (recoveries.shift() as () => Promise<HealthChange>)())
   const agent = agents[Math.floor(Math.random() * agents.length)]
   const instance = agent?.instances[Math.floor(Math.random() * PER_AGENT)]
-  if (agent === undefined || instance === undefined || taken.has(instance)) return
-  taken.add(instance)
-  changes.push(await agent.flip(instance))
-  critical.push(() => agent.flip(instance).finally(() => taken.delete(instance)))
+  if (agent === undefined || instance === undefined || inUse.has(instance)) return
+  inUse.add(instance)
+  changes.push(await agent.toggleHealth(instance))
+  recoveries.push(() => agent.toggleHealth(instance).finally(() => inUse.delete(instance)))
 }

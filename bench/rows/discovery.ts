@@ -1,52 +1,68 @@
-/** What discovery clients do all day, with the requests that they really send. The work itself is in `discovery/`. */
+/** The service discovery benchmarks, which use the requests that real clients send. They are implemented in `discovery/`. */
 import { lookUpServices } from '../discovery/lookups.ts'
 import { pollService } from '../discovery/polls.ts'
-import { askHealth, getInstances, getRouted, listServices, putInstances, readAsAll } from '../discovery/replays.ts'
-import type { Measure, SiteJob, SiteKind } from '../row.ts'
-import { goal } from './requests.ts'
+import {
+  getInstances,
+  getThroughRouter,
+  listServices,
+  putInstances,
+  queryHealth,
+  readAsAllClients,
+} from '../discovery/replays.ts'
+import type { DeploymentJob, DeploymentKind, Metric } from '../row.ts'
+import { ratioGoal } from './requests.ts'
 
-type Work = readonly [name: string, title: string, measure: SiteJob['measure'], measures: readonly Measure[]]
+type DiscoveryCase = readonly [
+  name: string,
+  title: string,
+  measure: DeploymentJob['measure'],
+  measures: readonly Metric[],
+]
 
-/** Those that share their servers follow each other. */
-export const discoveryJobs: readonly SiteJob[] = [
-  ...jobsAt({ api: 'keys', hasTls: false }, [
-    ['services', 'list 20 instances', listServices, ofRequests(2.5, 1)],
-    ['instance', 'GET as fetch sends it', getInstances, ofRequests(1.5)],
-    ['clients', 'GETs and listings of all clients', readAsAll, ofRequests()],
-    ['routed', 'GET through fastify', getRouted, ofRequests()],
-    ['register', 'PUT as fetch sends it', putInstances, ofRequests(1.3)],
-    ['poll', '500 polling watchers', pollService, ofEach('event', 0.8)],
+/** Jobs that share their servers are consecutive. */
+export const discoveryJobs: readonly DeploymentJob[] = [
+  ...jobsFor({ api: 'keys', hasTls: false }, [
+    ['services', 'list 20 instances', listServices, requestMetrics(2.5, 1)],
+    ['instance', 'GET as fetch sends it', getInstances, requestMetrics(1.5)],
+    ['clients', 'GETs and listings of all clients', readAsAllClients, requestMetrics()],
+    ['routed', 'GET through fastify', getThroughRouter, requestMetrics()],
+    ['register', 'PUT as fetch sends it', putInstances, requestMetrics(1.3)],
+    ['poll', '500 polling watchers', pollService, perUnitMetrics('event', 0.8)],
   ]),
-  ...jobsAt({ api: 'keys', hasTls: true }, [
-    ['servicesTls', 'list 20 instances, TLS', listServices, ofRequests(2, 1)],
-    ['instanceTls', 'GET as fetch sends it, TLS', getInstances, ofRequests(1.2)],
-    ['registerTls', 'PUT as fetch sends it, TLS', putInstances, ofRequests(1.2)],
-    ['pollTls', '500 polling watchers, TLS', pollService, ofEach('event', 1)],
+  ...jobsFor({ api: 'keys', hasTls: true }, [
+    ['servicesTls', 'list 20 instances, TLS', listServices, requestMetrics(2, 1)],
+    ['instanceTls', 'GET as fetch sends it, TLS', getInstances, requestMetrics(1.2)],
+    ['registerTls', 'PUT as fetch sends it, TLS', putInstances, requestMetrics(1.2)],
+    ['pollTls', '500 polling watchers, TLS', pollService, perUnitMetrics('event', 1)],
   ]),
-  ...jobsAt({ api: 'catalog', hasTls: false }, [
-    ['health', "passing instances (Consul in etcd's place)", askHealth, ofRequests(3)],
-    ['dns', "20 addresses by DNS (Consul in etcd's place)", lookUpServices, ofEach('answer')],
+  ...jobsFor({ api: 'catalog', hasTls: false }, [
+    ['health', "passing instances (Consul in etcd's place)", queryHealth, requestMetrics(3)],
+    ['dns', "20 addresses by DNS (Consul in etcd's place)", lookUpServices, perUnitMetrics('answer')],
   ]),
-  ...jobsAt({ api: 'catalog', hasTls: true }, [
-    ['healthTls', "passing instances, TLS (Consul in etcd's place)", askHealth, ofRequests()],
+  ...jobsFor({ api: 'catalog', hasTls: true }, [
+    ['healthTls', "passing instances, TLS (Consul in etcd's place)", queryHealth, requestMetrics()],
   ]),
 ]
 
-function jobsAt(site: SiteKind, works: readonly Work[]): readonly SiteJob[] {
-  return works.map(([name, title, measure, measures]) => ({ rows: [{ name, title, measures }], site, measure }))
+function jobsFor(deployment: DeploymentKind, cases: readonly DiscoveryCase[]): readonly DeploymentJob[] {
+  return cases.map(([name, title, measure, metrics]) => ({
+    rows: [{ name, title, measures: metrics }],
+    site: deployment,
+    measure,
+  }))
 }
 
-function ofRequests(rateGoal?: number, p99Goal?: number): readonly Measure[] {
+function requestMetrics(rateGoal?: number, p99Goal?: number): readonly Metric[] {
   return [
-    { id: 'rate', label: 'operations/s', digits: 0, ...goal(rateGoal, 'min') },
-    { id: 'p99Ms', label: 'p99 ms', digits: 2, ...goal(p99Goal, 'max') },
+    { id: 'rate', label: 'operations/s', digits: 0, ...ratioGoal(rateGoal, 'min') },
+    { id: 'p99Ms', label: 'p99 ms', digits: 2, ...ratioGoal(p99Goal, 'max') },
     { id: 'cpuMicros', label: 'CPU us/operation', digits: 1 },
   ]
 }
 
-function ofEach(unit: string, cpuGoal?: number): readonly Measure[] {
+function perUnitMetrics(unit: string, cpuGoal?: number): readonly Metric[] {
   return [
     { id: 'rate', label: `${unit}s/s`, digits: 0 },
-    { id: 'cpuMicros', label: `CPU us/${unit}`, digits: 1, ...goal(cpuGoal, 'max') },
+    { id: 'cpuMicros', label: `CPU us/${unit}`, digits: 1, ...ratioGoal(cpuGoal, 'max') },
   ]
 }

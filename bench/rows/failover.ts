@@ -1,26 +1,26 @@
 /**
- * What losing the leader costs: by kill -9, and by SIGTERM under load. A writer starts a write every few milliseconds
- * (open-writer.ts), so that the length of an outage does not depend on who waited for what.
+ * Measures the outage when the leader is stopped under load, by kill -9 and by SIGTERM. An open-loop writer (open-loop-writer.ts) starts a
+ * write every few milliseconds, so that the measured outage does not depend on which requests were blocked.
  */
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Cluster } from '../cluster.ts'
-import { OpenWriter, type Write } from '../open-writer.ts'
-import type { Job, JobContext, Row, Sample } from '../row.ts'
+import type { BenchCluster } from '../cluster.ts'
+import { OpenLoopWriter, type TimedWrite } from '../open-loop-writer.ts'
+import type { BenchRow, BenchSample, Job, JobContext } from '../row.ts'
 import { median } from '../statistics.ts'
 
-const KILL_EVERY_MS = 5
-const TERM_EVERY_MS = 2
-/** Writes before the leader ends, to fill connections and to warm the code. */
-const LEAD_MS = 1000
-/** How long the writer goes on after writes succeed again, so that a second outage would be seen. */
+const KILL_WRITE_INTERVAL_MS = 5
+const TERM_WRITE_INTERVAL_MS = 2
+/** How long the writer runs before the leader is stopped, to open connections and warm up the code. */
+const WARM_UP_MS = 1000
+/** How long the writer continues after writes succeed again, so that a second outage would be detected. */
 const TAIL_MS = 1000
 const OUTAGE_MS_MAX = 20_000
 
-const kill: Row = {
+const killRow: BenchRow = {
   name: 'kill9',
   title: 'kill -9 of the leader, writes through the others',
-  measures: [
+  metrics: [
     { id: 'nextWriteMs', label: 'ms to the next write', digits: 0, goal: { of: 'ratio', bound: 'max', limit: 0.3 } },
     {
       id: 'failingMs',
@@ -33,82 +33,82 @@ const kill: Row = {
   ],
 }
 
-const term: Row = {
+const sigtermRow: BenchRow = {
   name: 'sigterm',
   title: 'SIGTERM of the leader, 500 writes/s through all',
-  measures: [
+  metrics: [
     { id: 'failed', label: 'failed writes', digits: 0, goal: { of: 'value', bound: 'max', limit: 0 } },
     { id: 'longestMs', label: 'longest wait ms', digits: 0, goal: { of: 'value', bound: 'max', limit: 50 } },
     { id: 'lost', label: 'writes to the leaving member, no answer', digits: 0 },
   ],
 }
 
-/** Two jobs: each ends the leader of a fresh cluster, several times. */
+/** Each of the two jobs stops the leader of a fresh cluster several times. */
 export const failoverJobs: readonly Job[] = [
-  { rows: [kill], ownCluster: true, run: (context) => repeat(kill, context, killOnce) },
-  { rows: [term], ownCluster: true, run: (context) => repeat(term, context, termOnce) },
+  { rows: [killRow], needsOwnCluster: true, run: (context) => repeat(killRow, context, killOnce) },
+  { rows: [sigtermRow], needsOwnCluster: true, run: (context) => repeat(sigtermRow, context, sigtermOnce) },
 ]
 
 async function repeat(
-  row: Row,
+  row: BenchRow,
   { cluster, effort }: JobContext,
-  once: (cluster: Cluster) => Promise<Sample>,
-): Promise<readonly Sample[]> {
-  const samples: Sample[] = []
+  once: (cluster: BenchCluster) => Promise<BenchSample>,
+): Promise<readonly BenchSample[]> {
+  const samples: BenchSample[] = []
   for (let round = 0; round < effort.failovers; round++) samples.push(await once(cluster))
-  const ids = row.measures.map((measure) => measure.id)
+  const ids = row.metrics.map((metric) => metric.id)
   const values = ids.map((id) => [id, median(samples.map((sample) => sample.values[id] ?? Number.NaN))] as const)
   return [{ row: row.name, values: Object.fromEntries(values), errors: samples.flatMap((sample) => sample.errors) }]
 }
 
-async function killOnce(cluster: Cluster): Promise<Sample> {
+async function killOnce(cluster: BenchCluster): Promise<BenchSample> {
   const leader = await cluster.leader()
-  const writer = new OpenWriter(await cluster.followers(), KILL_EVERY_MS)
-  await sleep(LEAD_MS)
+  const writer = new OpenLoopWriter(await cluster.followers(), KILL_WRITE_INTERVAL_MS)
+  await sleep(WARM_UP_MS)
   const killedMs = performance.now()
-  await cluster.end(leader, 'SIGKILL')
-  const next = await writer.untilWritten(killedMs, OUTAGE_MS_MAX)
+  await cluster.terminate(leader, 'SIGKILL')
+  const next = await writer.waitForWrite(killedMs, OUTAGE_MS_MAX)
   await sleep(TAIL_MS)
   await writer.stop()
-  cluster.startAgain(leader)
-  await cluster.untilServing()
-  const failed = writer.writes.filter((write) => write.end !== 'written')
+  cluster.restart(leader)
+  await cluster.waitUntilServing()
+  const failed = writer.writes.filter((write) => write.outcome !== 'written')
   const errors = next === undefined ? [`no write within ${OUTAGE_MS_MAX} ms`] : []
   if (writer.skipped > 0) errors.push(`${writer.skipped} writes were left out`)
   return {
-    row: kill.name,
+    row: killRow.name,
     values: {
       nextWriteMs: (next?.endedMs ?? Number.NaN) - killedMs,
       failingMs: failed.reduce((last, write) => Math.max(last, write.beganMs - killedMs), 0),
       failed: failed.length,
-      longestMs: longest(writer.writes, killedMs),
+      longestMs: longestWriteMs(writer.writes, killedMs),
     },
     errors,
   }
 }
 
-async function termOnce(cluster: Cluster): Promise<Sample> {
+async function sigtermOnce(cluster: BenchCluster): Promise<BenchSample> {
   const leader = await cluster.leader()
-  const writer = new OpenWriter(cluster.members, TERM_EVERY_MS)
-  await sleep(LEAD_MS)
-  const termMs = performance.now()
-  await cluster.end(leader, 'SIGTERM')
-  const next = await writer.untilWritten(performance.now(), OUTAGE_MS_MAX)
+  const writer = new OpenLoopWriter(cluster.members, TERM_WRITE_INTERVAL_MS)
+  await sleep(WARM_UP_MS)
+  const sigtermMs = performance.now()
+  await cluster.terminate(leader, 'SIGTERM')
+  const next = await writer.waitForWrite(performance.now(), OUTAGE_MS_MAX)
   await sleep(TAIL_MS)
   await writer.stop()
-  cluster.startAgain(leader)
-  await cluster.untilServing()
+  cluster.restart(leader)
+  await cluster.waitUntilServing()
   const { writes } = writer
-  const lostWithTheLeader = writes.filter((write) => write.end === 'lost' && write.member === leader)
-  const failed = writes.filter((write) => write.end !== 'written').length - lostWithTheLeader.length
+  const lostWithTheLeader = writes.filter((write) => write.outcome === 'lost' && write.member === leader)
+  const failed = writes.filter((write) => write.outcome !== 'written').length - lostWithTheLeader.length
   const errors = next === undefined ? [`no write within ${OUTAGE_MS_MAX} ms`] : []
   return {
-    row: term.name,
+    row: sigtermRow.name,
     values: {
       failed,
-      longestMs: longest(
-        writes.filter((write) => write.end !== 'lost'),
-        termMs,
+      longestMs: longestWriteMs(
+        writes.filter((write) => write.outcome !== 'lost'),
+        sigtermMs,
       ),
       lost: lostWithTheLeader.length,
     },
@@ -116,8 +116,8 @@ async function termOnce(cluster: Cluster): Promise<Sample> {
   }
 }
 
-/** The longest that a write took which was under way at that moment or began after it. */
-function longest(writes: readonly Write[], sinceMs: number): number {
+/** The longest duration of a write that was in flight at `sinceMs` or began after it. */
+function longestWriteMs(writes: readonly TimedWrite[], sinceMs: number): number {
   return writes.reduce(
     (most, write) => (write.endedMs < sinceMs ? most : Math.max(most, write.endedMs - write.beganMs)),
     0,

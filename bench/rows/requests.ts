@@ -1,23 +1,23 @@
 /**
- * Rates and latencies of reads and writes: to the leader with 1, 64 and 256 connections, through a follower, with long values,
- * refreshes of a TTL, and reads with and without quorum.
+ * Benchmarks of read and write throughput and latency: at the leader with 1, 64 and 256 connections, through a follower, with long values,
+ * with TTL refreshes, and with and without quorum reads.
  */
-import type { Cluster } from '../cluster.ts'
+import type { BenchCluster } from '../cluster.ts'
 import { cpuMicros, writtenBytes } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { LoadSpec } from '../load-spec.ts'
-import { fillerOf, formOf } from '../requests.ts'
-import type { Goal, Job, JobContext, Measure, Row, Sample } from '../row.ts'
+import { formOf, randomValue } from '../requests.ts'
+import type { BenchRow, BenchSample, Goal, Job, JobContext, Metric } from '../row.ts'
 import type { Workspace } from '../workspace.ts'
 
 const VALUE_BYTES = 256
 const KEYS = 10_000
-/** For long values. As many as `KEYS` would hold a third of a gigabyte. */
+/** The number of keys for long values. With `KEYS` keys they would take a third of a gigabyte. */
 const FEW_KEYS = 1000
-/** Longer than any row. */
+/** Longer than any benchmark runs. */
 const TTL_SECONDS = 3600
 
-interface Work {
+interface RequestCase {
   readonly name: string
   readonly title: string
   readonly method: LoadSpec['method']
@@ -29,7 +29,7 @@ interface Work {
 }
 
 const HALF = 0.5
-const PUT_64: Work = {
+const PUT_64: RequestCase = {
   name: 'put64',
   title: 'PUT, 64 connections',
   method: 'PUT',
@@ -38,7 +38,7 @@ const PUT_64: Work = {
   query: '',
   goals: { rate: 2, p99: 1, cpu: HALF },
 }
-const REFRESH_64: Work = {
+const REFRESH_64: RequestCase = {
   ...PUT_64,
   name: 'refresh64',
   title: 'TTL refresh through a follower, 64',
@@ -46,7 +46,7 @@ const REFRESH_64: Work = {
   load: { form: `ttl=${TTL_SECONDS}&refresh=true&prevExist=true` },
   goals: { rate: 2 },
 }
-const WORKS: readonly Work[] = [
+const CASES: readonly RequestCase[] = [
   PUT_64,
   {
     name: 'put256',
@@ -125,7 +125,7 @@ const WORKS: readonly Work[] = [
   },
 ]
 
-const LONG_WORKS: readonly Work[] = [
+const LONG_VALUE_CASES: readonly RequestCase[] = [
   {
     ...PUT_64,
     name: 'put4k',
@@ -150,44 +150,44 @@ const LONG_WORKS: readonly Work[] = [
   },
 ]
 
-/** Each has a cluster of its own, whose heap and disk would weigh on other rows. */
-export const longValueJobs: readonly Job[] = LONG_WORKS.map((work) => ({
-  ...jobOf(work, true),
+/** Each job has its own cluster, because the large heap and data files would affect other benchmarks. */
+export const longValueJobs: readonly Job[] = LONG_VALUE_CASES.map((requestCase) => ({
+  ...jobOf(requestCase, true),
   async run(context) {
-    await settle(context.cluster, context.workspace, context.effort.settleSeconds)
-    return [await run(work, context)]
+    await warmUpCluster(context.cluster, context.workspace, context.effort.settleSeconds)
+    return [await run(requestCase, context)]
   },
 }))
 
-/** One job a row: each puts its load on a cluster that others use too. */
-export const requestJobs: readonly Job[] = WORKS.map((work) => jobOf(work, false))
+/** One job per benchmark, all on a shared cluster. */
+export const requestJobs: readonly Job[] = CASES.map((requestCase) => jobOf(requestCase, false))
 
-/** The first seconds of a cluster, while V8 still compiles and the heap still grows. */
+/** Measures the first seconds of a cluster, while V8 is still compiling and the heap is still growing. */
 export const freshJob: Job = jobOf(
   { ...PUT_64, name: 'putfresh64', title: 'PUT just after the start, 64', goals: {} },
   true,
 )
 
-/** Writes to a new cluster for a while, so that rows find it as it is for the rest of its life. */
-export async function settle(cluster: Cluster, workspace: Workspace, seconds: number): Promise<void> {
+/** Writes to a new cluster for a while, so that benchmarks measure its steady state. */
+export async function warmUpCluster(cluster: BenchCluster, workspace: Workspace, seconds: number): Promise<void> {
   await runLoad(workspace, specOf(PUT_64, (await cluster.leader()).clientUrl, seconds))
 }
 
-function jobOf(work: Work, ownCluster: boolean): Job {
-  const row: Row = { name: work.name, title: work.title, measures: measuresOf(work) }
-  return { rows: [row], ownCluster, run: async (context) => [await run(work, context)] }
+function jobOf(requestCase: RequestCase, needsOwnCluster: boolean): Job {
+  const row: BenchRow = { name: requestCase.name, title: requestCase.title, metrics: metricsOf(requestCase) }
+  return { rows: [row], needsOwnCluster, run: async (context) => [await run(requestCase, context)] }
 }
 
-function specOf({ method, connections, query, load }: Work, url: string, seconds: number): LoadSpec {
+function specOf({ method, connections, query, load }: RequestCase, url: string, seconds: number): LoadSpec {
   return { url, method, connections, query, seconds, keys: KEYS, layout: 'flat', valueBytes: VALUE_BYTES, ...load }
 }
 
-async function run(work: Work, { cluster, workspace, effort }: JobContext): Promise<Sample> {
+async function run(requestCase: RequestCase, { cluster, workspace, effort }: JobContext): Promise<BenchSample> {
   const leader = await cluster.leader()
-  const target = work.at === 'leader' ? leader : (await cluster.followers())[0]
+  const target = requestCase.at === 'leader' ? leader : (await cluster.followers())[0]
   if (target === undefined) throw new Error('the cluster has no follower')
-  const spec = specOf(work, target.clientUrl, effort.seconds)
-  if (work.method !== 'PUT' || spec.form !== undefined) await fill(workspace, spec)
+  const spec = specOf(requestCase, target.clientUrl, effort.seconds)
+  if (requestCase.method !== 'PUT' || spec.form !== undefined) await fillKeys(workspace, spec)
   await runLoad(workspace, { ...spec, seconds: effort.warmUpSeconds })
   const before = cpuMicros(cluster.pids)
   const leaderBefore = cpuMicros([leader.pid])
@@ -200,7 +200,7 @@ async function run(work: Work, { cluster, workspace, effort }: JobContext): Prom
   if (result.errors > 0) errors.push(`${result.errors} of ${result.operations} requests failed`)
   if ((await cluster.leader()) !== leader) errors.push('the leader changed under load')
   return {
-    row: work.name,
+    row: requestCase.name,
     values: {
       rate: result.operations / result.seconds,
       p50Ms: result.p50Ms,
@@ -208,38 +208,38 @@ async function run(work: Work, { cluster, workspace, effort }: JobContext): Prom
       p999Ms: result.p999Ms,
       cpuMicros: cpu / result.operations,
       leaderCpuMicros: cpuOfLeader / result.operations,
-      // Shown for long values only. A run of a second or two may meet no checkpoint, and then says too little.
+      // Shown for long values only. A run of a second or two may include no checkpoint, and then this value is too low.
       writtenShare: written / (result.operations * spec.valueBytes),
     },
     errors,
   }
 }
 
-/** Sets every key that a load expects to find. Those that it will refresh get a TTL. */
-async function fill(workspace: Workspace, { url, keys, form }: LoadSpec): Promise<void> {
+/** Writes every key that a load expects to exist. Keys that the load refreshes get a TTL. */
+async function fillKeys(workspace: Workspace, { url, keys, form }: LoadSpec): Promise<void> {
   const spec = { ...specOf(PUT_64, url, 0), operationsMax: keys }
-  await runLoad(workspace, form === undefined ? spec : { ...spec, form: formOf(fillerOf(VALUE_BYTES), TTL_SECONDS) })
+  await runLoad(workspace, form === undefined ? spec : { ...spec, form: formOf(randomValue(VALUE_BYTES), TTL_SECONDS) })
 }
 
-function measuresOf({ goals, load }: Work): readonly Measure[] {
-  const written: Measure = {
+function metricsOf({ goals, load }: RequestCase): readonly Metric[] {
+  const written: Metric = {
     id: 'writtenShare',
     label: 'bytes written/byte',
     digits: 2,
     ...(goals.written === undefined ? {} : { goal: { of: 'value', bound: 'max', limit: goals.written } }),
   }
   return [
-    { id: 'rate', label: 'operations/s', digits: 0, ...goal(goals.rate, 'min') },
-    { id: 'p50Ms', label: 'p50 ms', digits: 2, ...goal(goals.p50, 'max') },
-    { id: 'p99Ms', label: 'p99 ms', digits: 2, ...goal(goals.p99, 'max') },
+    { id: 'rate', label: 'operations/s', digits: 0, ...ratioGoal(goals.rate, 'min') },
+    { id: 'p50Ms', label: 'p50 ms', digits: 2, ...ratioGoal(goals.p50, 'max') },
+    { id: 'p99Ms', label: 'p99 ms', digits: 2, ...ratioGoal(goals.p99, 'max') },
     { id: 'p999Ms', label: 'p99.9 ms', digits: 2 },
-    { id: 'cpuMicros', label: 'CPU us/operation', digits: 1, ...goal(goals.cpu, 'max') },
+    { id: 'cpuMicros', label: 'CPU us/operation', digits: 1, ...ratioGoal(goals.cpu, 'max') },
     { id: 'leaderCpuMicros', label: 'of which the leader', digits: 1 },
     ...(load?.valueBytes === undefined ? [] : [written]),
   ]
 }
 
-/** A bound on the ratio, to be spread into a measure. */
-export function goal(limit: number | undefined, bound: 'min' | 'max'): { readonly goal?: Goal } {
+/** A goal for the ratio, to be spread into a `Metric`. */
+export function ratioGoal(limit: number | undefined, bound: 'min' | 'max'): { readonly goal?: Goal } {
   return limit === undefined ? {} : { goal: { of: 'ratio', bound, limit } }
 }

@@ -1,28 +1,31 @@
-/** What one rollout costs for each copy, with few copies and with four times as many. The copies are the real ones, in one process, without programs. */
+/**
+ * Measures the cost of one rollout per participant, with a small group and with one four times as large. The participants run the real
+ * rollout code in one process, without child programs.
+ */
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Socket } from 'node:net'
 import process from 'node:process'
-import { setTimeout as rest } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { DocumentSource } from '../../src/agents/render/document-source.ts'
 import { PathFollower } from '../../src/agents/render/follower.ts'
 import { RolloutGroup } from '../../src/agents/rollout/group.ts'
 import { awaitOutcome } from '../../src/agents/rollout/progress.ts'
 import { Supervisor } from '../../src/agents/supervisor/supervisor.ts'
 import { MusterClient } from '../../src/client/client.ts'
-import type { Cluster } from '../cluster.ts'
+import type { BenchCluster } from '../cluster.ts'
 import { cpuMicros } from '../cpu.ts'
-import { fillerOf } from '../requests.ts'
-import type { Job, Measure } from '../row.ts'
+import { randomValue } from '../requests.ts'
+import type { Job, Metric } from '../row.ts'
 
-const COPIES_MAX = 1000
+const PARTICIPANTS_MAX = 1000
 const ROLLOUTS = 3
 const WAIT_MS_MAX = 120_000
-const NOTHING = (): void => {}
-const LOG = { debug: NOTHING, info: NOTHING, warn: NOTHING, error: NOTHING }
+const noop = (): void => {}
+const SILENT_LOG = { debug: noop, info: noop, warn: noop, error: noop }
 
-/** It is 1 if the cost grows with the number of copies, and 4 if it grows with its square. */
-const growthOf = (id: string, what: string): Measure => ({
+/** The value is 1 if the total cost is linear in the number of participants, and 4 if it is quadratic. */
+const growthMetric = (id: string, what: string): Metric => ({
   id,
   label: `${what} per copy, against a quarter of the copies`,
   digits: 2,
@@ -34,28 +37,28 @@ export const rolloutJob: Job = {
     {
       name: 'rollout',
       title: 'one change to 1,000 copies',
-      measures: [
+      metrics: [
         { id: 'cpuMicros', label: "members' CPU us/copy", digits: 0 },
         { id: 'bytes', label: 'bytes/copy', digits: 0 },
-        growthOf('cpuGrowth', "members' CPU"),
-        growthOf('ownGrowth', "copies' CPU"),
-        growthOf('bytesGrowth', 'bytes'),
+        growthMetric('cpuGrowth', "members' CPU"),
+        growthMetric('ownGrowth', "copies' CPU"),
+        growthMetric('bytesGrowth', 'bytes'),
       ],
     },
   ],
-  ownCluster: true,
-  isOursOnly: true,
+  needsOwnCluster: true,
+  isThisCheckoutOnly: true,
   async run({ cluster, effort }) {
-    const count = Math.min(COPIES_MAX, effort.watchers)
-    // The large group first, so that the small one does not pay for warming up.
-    const many = await costOf(cluster, count)
-    const few = await costOf(cluster, Math.ceil(count / 4))
+    const count = Math.min(PARTICIPANTS_MAX, effort.watchers)
+    // Measure the large group first, so that the warm-up cost does not fall on the small one.
+    const many = await measureCost(cluster, count)
+    const few = await measureCost(cluster, Math.ceil(count / 4))
     const growth = { cpuGrowth: many.cpu / few.cpu, ownGrowth: many.own / few.own, bytesGrowth: many.bytes / few.bytes }
     return [{ row: 'rollout', values: { cpuMicros: many.cpu, bytes: many.bytes, ...growth }, errors: [] }]
   },
 }
 
-async function costOf(cluster: Cluster, count: number): Promise<{ cpu: number; own: number; bytes: number }> {
+async function measureCost(cluster: BenchCluster, count: number): Promise<{ cpu: number; own: number; bytes: number }> {
   await using stack = new AsyncDisposableStack()
   const sockets: Socket[] = []
   const onSocket = (message: unknown): void => void sockets.push((message as { socket: Socket }).socket)
@@ -65,30 +68,32 @@ async function costOf(cluster: Cluster, count: number): Promise<{ cpu: number; o
   const client = stack.use(new MusterClient({ endpoints }))
   const group = `copies${count}`
   const prefix = `/${group}`
-  let uses = 0
-  const user = { problem: undefined, lastGood: { trust: NOTHING }, refresh: async () => void uses++ }
+  let refreshes = 0
+  const user = { problem: undefined, lastGood: { trust: noop }, refresh: async () => void refreshes++ }
   const signal = AbortSignal.timeout(WAIT_MS_MAX)
   for (let at = 0; at < count; at += 1) {
     const own = stack.use(new MusterClient({ endpoints, syncMs: 0 }))
-    const follower = stack.adopt(new PathFollower(new DocumentSource(own, LOG), LOG), (one) => one.close())
+    const follower = stack.adopt(new PathFollower(new DocumentSource(own, SILENT_LOG), SILENT_LOG), (one) =>
+      one.close(),
+    )
     const times = { settleMs: 0, ttlSeconds: 15, wait: { minMs: 20, maxMs: 1000 } }
-    const options = { ...times, client: own, group, name: `copy${at}`, share: 0.25, live: [], log: LOG }
+    const options = { ...times, client: own, group, name: `copy${at}`, share: 0.25, live: [], log: SILENT_LOG }
     await follower.follow(new Set([prefix]))
     stack
       .adopt(new RolloutGroup({ ...options, supervisor: new Supervisor() }), (one) => one.close())
       .stage(follower, [prefix], user)
-    while (uses < at - 50) await rest(10, undefined, { signal })
+    while (refreshes < at - 50) await sleep(10, undefined, { signal })
   }
-  while (uses < count) await rest(10, undefined, { signal })
+  while (refreshes < count) await sleep(10, undefined, { signal })
   const rollOut = async (version: number): Promise<void> => {
-    const { index } = await client.set(`${prefix}/value`, `${version} ${fillerOf(256)}`)
+    const { index } = await client.set(`${prefix}/value`, `${version} ${randomValue(256)}`)
     const { kind } = await awaitOutcome(
       client,
       { prefix, keys: [`${prefix}/value`], span: { first: index, last: index } },
-      { group, signal, onStatus: NOTHING },
+      { group, signal, onStatus: noop },
     )
-    if (kind !== 'done' || uses !== (version + 1) * count)
-      throw new Error(`rollout ${version} is ${kind} after ${uses} changes of ${count} copies`)
+    if (kind !== 'done' || refreshes !== (version + 1) * count)
+      throw new Error(`rollout ${version} is ${kind} after ${refreshes} changes of ${count} copies`)
   }
   const totals = (): number[] => {
     const { user: own, system } = process.cpuUsage()

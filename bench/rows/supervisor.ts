@@ -1,19 +1,25 @@
-/** What `muster run` costs beside its program: three copies with TLS and a service's token, after a rollout. The dearest copy counts. */
+/**
+ * Measures the overhead of `muster run` on top of its child program. Three instances run with TLS and a service token, and are measured
+ * after a rollout. The highest value among them is reported.
+ */
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
-import { setTimeout as rest } from 'node:timers/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../tests/support/eventually.ts'
 import { freePort } from '../../tests/support/free-port.ts'
 import { cpuMicros } from '../cpu.ts'
-import { fillerOf } from '../requests.ts'
-import type { Job, JobContext, Sample } from '../row.ts'
-import { untilExit } from '../workspace.ts'
+import { randomValue } from '../requests.ts'
+import type { BenchSample, Job, JobContext } from '../row.ts'
+import { waitForExit } from '../workspace.ts'
 
 const COMMANDS = join(import.meta.dirname, '../../dist/bin')
 const SERVER = "http.createServer((_, response) => response.end()).listen(process.env.MUSTER_SERVICE_PORT, '127.0.0.1')"
-/** The first copy checks forty times as often as the others, so its heap ages by half an hour. Its CPU does not count. */
+/**
+ * The first instance runs its health check forty times as often as the others, which simulates half an hour of heap growth. Its CPU time is
+ * not counted.
+ */
 const AGING = { interval: '25ms', seconds: 45 } as const
 
 export const supervisorJob: Job = {
@@ -21,19 +27,19 @@ export const supervisorJob: Job = {
     {
       name: 'run',
       title: 'muster run beside its program',
-      measures: [
+      metrics: [
         { id: 'privateMiB', label: 'private MiB', digits: 1, goal: { of: 'value', bound: 'max', limit: 35 } },
         { id: 'connections', label: 'connections', digits: 0, goal: { of: 'value', bound: 'max', limit: 2 } },
         { id: 'cpuMs', label: 'CPU ms/s', digits: 1 },
       ],
     },
   ],
-  ownCluster: false,
-  isOursOnly: true,
+  needsOwnCluster: false,
+  isThisCheckoutOnly: true,
   run,
 }
 
-async function run({ workspace, effort }: JobContext): Promise<readonly Sample[]> {
+async function run({ workspace, effort }: JobContext): Promise<readonly BenchSample[]> {
   await using stack = new AsyncDisposableStack()
   const folder = workspace.folder('run')
   const env = { MUSTER_CONNECTION: join(folder, 'admin/connection.json') }
@@ -49,13 +55,13 @@ async function run({ workspace, effort }: JobContext): Promise<readonly Sample[]
       output: 'drop',
       errorFile: join(folder, 'log'),
     })
-    stack.defer(() => (child.kill() ? untilExit(child) : undefined))
+    stack.defer(() => (child.kill() ? waitForExit(child) : undefined))
     return child.pid as number
   }
   const apply = (flags: string): void => {
     writeFileSync(
       join(folder, 'shop.json'),
-      JSON.stringify({ flags, values: Array.from({ length: 50 }, () => fillerOf(64)) }),
+      JSON.stringify({ flags, values: Array.from({ length: 50 }, () => randomValue(64)) }),
     )
     muster(`apply shop.json --prefix /config/shop ${flags}`)
   }
@@ -82,9 +88,9 @@ async function run({ workspace, effort }: JobContext): Promise<readonly Sample[]
 
   const seconds = Math.max(AGING.seconds, effort.seconds)
   const before = pids.map((pid) => cpuMicros([pid]))
-  const most = { privateMiB: 0, connections: 0 }
+  const peak = { privateMiB: 0, connections: 0 }
   for (let second = 0; second < seconds; second += 1) {
-    await rest(1000)
+    await sleep(1000)
     const sockets = execFileSync(
       'ss',
       [
@@ -98,14 +104,14 @@ async function run({ workspace, effort }: JobContext): Promise<readonly Sample[]
       ],
       { encoding: 'utf8' },
     )
-    most.privateMiB = Math.max(most.privateMiB, ...pids.map(privateMiB))
-    most.connections = Math.max(most.connections, ...pids.map((pid) => sockets.split(`pid=${pid},`).length - 1))
+    peak.privateMiB = Math.max(peak.privateMiB, ...pids.map(privateMiB))
+    peak.connections = Math.max(peak.connections, ...pids.map((pid) => sockets.split(`pid=${pid},`).length - 1))
   }
   const cpuMs = Math.max(...pids.map((pid, at) => cpuMicros([pid]) - (before[at] ?? 0)).slice(1)) / 1000 / seconds
-  return [{ row: 'run', values: { ...most, cpuMs }, errors: most.connections > 0 ? [] : ['ss shows no connection'] }]
+  return [{ row: 'run', values: { ...peak, cpuMs }, errors: peak.connections > 0 ? [] : ['ss shows no connection'] }]
 }
 
-/** Without the code of Node.js, which all copies of a machine share. */
+/** Private memory only. It excludes the Node.js code, which all processes on a machine share. */
 function privateMiB(pid: number): number {
   return Number(/^Private_Dirty:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]) / 1024
 }

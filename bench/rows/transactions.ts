@@ -1,18 +1,18 @@
-/** What transactions save: the members' CPU, as a share of that for plain PUTs to a second cluster. */
+/** Measures the members' CPU time for transactions, relative to that for the same writes as plain PUTs to a second cluster. */
 import { MusterClient } from '../../src/entry/client.ts'
-import { Cluster } from '../cluster.ts'
+import { BenchCluster } from '../cluster.ts'
 import type { Contender } from '../contenders.ts'
 import { cpuMicros } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { LoadSpec } from '../load-spec.ts'
-import { fillerOf } from '../requests.ts'
-import type { Effort, Job, Measure } from '../row.ts'
+import { randomValue } from '../requests.ts'
+import type { Effort, Job, Metric } from '../row.ts'
 import type { Workspace } from '../workspace.ts'
 
 const SETS = 100
-/** Of the transactions, and of the PUTs that they replace. */
+/** The number of connections for the transactions and for the PUTs that they are compared with. */
 const CONNECTIONS = 8
-/** As in `put64`. Some twenty PUTs then share a sync, which makes each much cheaper. */
+/** The same as in `put64`. About twenty PUTs then share one disk sync, which makes each much cheaper. */
 export const BUSY_CONNECTIONS = 64
 export const PUTS = {
   method: 'PUT',
@@ -22,13 +22,13 @@ export const PUTS = {
   query: '',
 } as const satisfies Partial<LoadSpec>
 
-export const NONE = Number.NaN
-export const CPU: Measure = { id: 'cpuMicros', label: 'CPU us/operation', digits: 1 }
+export const NO_VALUE = Number.NaN
+export const CPU_METRIC: Metric = { id: 'cpuMicros', label: 'CPU us/operation', digits: 1 }
 
-export interface Side {
-  readonly cluster: Cluster
-  /** Works for so many seconds. @returns how many operations that were. */
-  work(seconds: number): Promise<number>
+export interface MeasuredLoad {
+  readonly cluster: BenchCluster
+  /** Runs the load for the given time. @returns The number of operations. */
+  runFor(seconds: number): Promise<number>
 }
 
 export const transactionJob: Job = {
@@ -36,28 +36,43 @@ export const transactionJob: Job = {
     {
       name: 'txn100',
       title: 'a transaction of 100 sets',
-      measures: [CPU, shareOf('cpuShare', '100 PUTs', 0.2), shareOf('busyShare', '100 PUTs of put64', 0.2)],
+      metrics: [
+        CPU_METRIC,
+        cpuRatioMetric('cpuShare', '100 PUTs', 0.2),
+        cpuRatioMetric('busyShare', '100 PUTs of put64', 0.2),
+      ],
     },
   ],
-  ownCluster: true,
-  isOursOnly: true,
+  needsOwnCluster: true,
+  isThisCheckoutOnly: true,
   run: ({ cluster, workspace, effort }) =>
     withCluster(cluster.contender, workspace, async (other) => {
       await using client = new MusterClient({ endpoints: [(await cluster.leader()).clientUrl] })
-      const transactions: Side = { cluster, work: (seconds) => transact(client, seconds) }
-      const puts = [CONNECTIONS, BUSY_CONNECTIONS].map((connections) => putsTo(other, workspace, connections))
-      const [own = NONE, put = NONE, busyPut = NONE] = await cpuOfEach([transactions, ...puts], effort)
-      const values = { cpuMicros: own, cpuShare: own / (SETS * put), busyShare: own / (SETS * busyPut) }
+      const transactions: MeasuredLoad = { cluster, runFor: (seconds) => transact(client, seconds) }
+      const puts = [CONNECTIONS, BUSY_CONNECTIONS].map((connections) => putLoad(other, workspace, connections))
+      const [transaction = NO_VALUE, put = NO_VALUE, busyPut = NO_VALUE] = await measureCpuPerOperation(
+        [transactions, ...puts],
+        effort,
+      )
+      const values = {
+        cpuMicros: transaction,
+        cpuShare: transaction / (SETS * put),
+        busyShare: transaction / (SETS * busyPut),
+      }
       return [{ row: 'txn100', values, errors: [] }]
     }),
 }
 
-export function shareOf(id: string, other: string, limit: number): Measure {
+export function cpuRatioMetric(id: string, other: string, limit: number): Metric {
   return { id, label: `CPU, as a share of ${other}`, digits: 2, goal: { of: 'value', bound: 'max', limit } }
 }
 
-async function withCluster<T>(who: Contender, workspace: Workspace, use: (cluster: Cluster) => Promise<T>): Promise<T> {
-  const cluster = await Cluster.start(who, workspace)
+async function withCluster<T>(
+  contender: Contender,
+  workspace: Workspace,
+  use: (cluster: BenchCluster) => Promise<T>,
+): Promise<T> {
+  const cluster = await BenchCluster.start(contender, workspace)
   try {
     return await use(cluster)
   } finally {
@@ -65,33 +80,39 @@ async function withCluster<T>(who: Contender, workspace: Workspace, use: (cluste
   }
 }
 
-/** Microseconds for an operation. The sides take turns of a second, forth and back, since the machine's speed drifts by more than 5 %. */
-export async function cpuOfEach(sides: readonly Side[], effort: Effort): Promise<readonly number[]> {
-  for (const side of sides) await side.work(effort.settleSeconds)
-  const totals = sides.map((side) => ({ side, cpu: 0, operations: 0 }))
-  for (let turn = 0; turn < effort.seconds; turn += 1) {
+/**
+ * Returns each load's CPU microseconds per operation. The loads alternate every second, in forward and then reverse order, because the
+ * machine's speed drifts by more than 5 %.
+ */
+export async function measureCpuPerOperation(
+  loads: readonly MeasuredLoad[],
+  effort: Effort,
+): Promise<readonly number[]> {
+  for (const load of loads) await load.runFor(effort.settleSeconds)
+  const totals = loads.map((load) => ({ side: load, cpu: 0, operations: 0 }))
+  for (let round = 0; round < effort.seconds; round += 1) {
     for (const total of [...totals, ...totals.toReversed()]) {
       const before = cpuMicros(total.side.cluster.pids)
-      total.operations += await total.side.work(1)
+      total.operations += await total.side.runFor(1)
       total.cpu += cpuMicros(total.side.cluster.pids) - before
     }
   }
   return totals.map(({ cpu, operations }) => cpu / operations)
 }
 
-export function putsTo(
-  cluster: Cluster,
+export function putLoad(
+  cluster: BenchCluster,
   workspace: Workspace,
   connections: number,
-  more: Partial<LoadSpec> = {},
-): Side {
-  const work: Side['work'] = async (seconds) => {
+  overrides: Partial<LoadSpec> = {},
+): MeasuredLoad {
+  const runFor: MeasuredLoad['runFor'] = async (seconds) => {
     const url = (await cluster.leader()).clientUrl
-    const { operations, errors } = await runLoad(workspace, { ...PUTS, url, connections, seconds, ...more })
+    const { operations, errors } = await runLoad(workspace, { ...PUTS, url, connections, seconds, ...overrides })
     if (errors > 0) throw new Error(`${errors} of ${operations} requests failed`)
     return operations
   }
-  return { cluster, work }
+  return { cluster, runFor }
 }
 
 async function transact(client: MusterClient, seconds: number): Promise<number> {
@@ -101,7 +122,7 @@ async function transact(client: MusterClient, seconds: number): Promise<number> 
     while (performance.now() < untilMs) {
       const first = (count++ * SETS) % PUTS.keys
       const keys = Array.from({ length: SETS }, (_, at) => `/bench/${first + at}`)
-      await client.txn({ changes: keys.map((key) => ({ action: 'set', key, value: fillerOf(PUTS.valueBytes) })) })
+      await client.txn({ changes: keys.map((key) => ({ action: 'set', key, value: randomValue(PUTS.valueBytes) })) })
     }
   }
   await Promise.all(Array.from({ length: CONNECTIONS }, loop))

@@ -1,69 +1,68 @@
 /**
- * How late keys expire: keys with a TTL are set one after the other, and a streaming watcher notes when each is gone.
+ * Measures how late keys expire. Keys with a TTL are set one after another, and a streaming watcher records when each expires.
  *
- * Lateness counts from the moment before the PUT was sent, plus the TTL: it includes the way of the write and of the event,
- * and can only be negative when a key expired early, which is an error.
+ * Lateness is measured from the moment before the PUT was sent, plus the TTL. It includes the latency of the write and of the event. It is
+ * negative only if a key expired early, which is an error.
  */
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Agent, request } from 'undici'
 import { put } from '../requests.ts'
-import type { Job, JobContext, Row, Sample } from '../row.ts'
+import type { BenchRow, BenchSample, Job, JobContext } from '../row.ts'
 import { percentile } from '../statistics.ts'
 
 const TTL_SECONDS = 1
-const BETWEEN_MS = 17
-/** How long after the last deadline an expiry is still waited for. Milliseconds. */
+const WRITE_INTERVAL_MS = 17
+/** How long to wait for an expiry after the last deadline. */
 const LATE_MS_MAX = 5000
-/** Clocks of different processes are read at different moments. Milliseconds. */
+/** Tolerance for early expiry, because different processes read their clocks at different moments. */
 const EARLY_MS_MAX = 1
 
-const row: Row = {
+const row: BenchRow = {
   name: 'ttl',
   title: 'TTL lateness',
-  measures: [
+  metrics: [
     { id: 'p50Ms', label: 'p50 ms', digits: 0, goal: { of: 'value', bound: 'max', limit: 50 } },
     { id: 'maxMs', label: 'worst ms', digits: 0 },
   ],
 }
 
-/** The one job of this family. */
-export const ttlJob: Job = { rows: [row], ownCluster: false, run: async (context) => [await run(context)] }
+export const ttlJob: Job = { rows: [row], needsOwnCluster: false, run: async (context) => [await run(context)] }
 
-async function run({ cluster, effort }: JobContext): Promise<Sample> {
+async function run({ cluster, effort }: JobContext): Promise<BenchSample> {
   const leader = await cluster.leader()
   const folder = `${leader.clientUrl}/v2/keys/bench-ttl`
-  const goneAtMs = new Map<string, number>()
+  const expiredAtMs = new Map<string, number>()
   const agent = new Agent({ bodyTimeout: 0 })
   const watch = await request(`${folder}?wait=true&recursive=true&stream=true`, { dispatcher: agent })
-  const reading = readExpiries(watch.body.setEncoding('utf8'), goneAtMs)
+  const reading = readExpiries(watch.body.setEncoding('utf8'), expiredAtMs)
   try {
     const dueAtMs = new Map<string, number>()
     for (let at = 0; at < effort.ttlKeys; at++) {
       dueAtMs.set(`/bench-ttl/${at}`, performance.now() + TTL_SECONDS * 1000)
       await put(`${folder}/${at}`, 'x', TTL_SECONDS)
-      await sleep(BETWEEN_MS)
+      await sleep(WRITE_INTERVAL_MS)
     }
     const deadline = performance.now() + TTL_SECONDS * 1000 + LATE_MS_MAX
-    while (goneAtMs.size < dueAtMs.size && performance.now() < deadline) await sleep(10)
-    return sampleOf(dueAtMs, goneAtMs)
+    while (expiredAtMs.size < dueAtMs.size && performance.now() < deadline) await sleep(10)
+    return sampleOf(dueAtMs, expiredAtMs)
   } finally {
     await agent.destroy()
     await reading
   }
 }
 
-function sampleOf(dueAtMs: ReadonlyMap<string, number>, goneAtMs: ReadonlyMap<string, number>): Sample {
-  const late = [...goneAtMs].map(([key, at]) => at - (dueAtMs.get(key) ?? Number.NaN)).sort((a, b) => a - b)
+function sampleOf(dueAtMs: ReadonlyMap<string, number>, expiredAtMs: ReadonlyMap<string, number>): BenchSample {
+  const late = [...expiredAtMs].map(([key, at]) => at - (dueAtMs.get(key) ?? Number.NaN)).sort((a, b) => a - b)
   const errors: string[] = []
   const early = late.filter((ms) => ms < -EARLY_MS_MAX).length
   if (early > 0) errors.push(`${early} keys expired early`)
-  if (goneAtMs.size < dueAtMs.size) errors.push(`${dueAtMs.size - goneAtMs.size} keys did not expire`)
+  if (expiredAtMs.size < dueAtMs.size) errors.push(`${dueAtMs.size - expiredAtMs.size} keys did not expire`)
   return { row: row.name, values: { p50Ms: percentile(late, 50), maxMs: percentile(late, 100) }, errors }
 }
 
-/** Notes when the expiry of each key arrived. Events are lines, or follow each other without a gap. */
-async function readExpiries(stream: AsyncIterable<unknown>, goneAtMs: Map<string, number>): Promise<void> {
+/** Records when each key's expiry event arrives. The stream has one event per line. */
+async function readExpiries(stream: AsyncIterable<unknown>, expiredAtMs: Map<string, number>): Promise<void> {
   let rest = ''
   try {
     for await (const chunk of stream) {
@@ -73,11 +72,11 @@ async function readExpiries(stream: AsyncIterable<unknown>, goneAtMs: Map<string
       for (const line of lines) {
         if (line === '') continue
         const event = JSON.parse(line) as { action: string; node: { key: string } }
-        if (event.action === 'expire') goneAtMs.set(event.node.key, at)
+        if (event.action === 'expire') expiredAtMs.set(event.node.key, at)
       }
     }
   } catch (error) {
-    // Closing the agent ends the stream with an error; anything that cannot be read is one of ours.
+    // Destroying the HTTP agent ends the stream with an error, which is expected. A parse error is a real failure.
     if (error instanceof SyntaxError) throw error
   }
 }

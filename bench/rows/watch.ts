@@ -1,29 +1,28 @@
 /**
- * Watch fan-out: many streaming watchers of one key at the leader, and one writer. The watchers live in a process of their
- * own (watch-worker.ts).
+ * Measures watch fan-out with many streaming watchers of one key at the leader, and one writer. The watchers run in a separate process
+ * (watch-worker.ts).
  */
 import { join } from 'node:path'
 import process from 'node:process'
 import { cpuMicros } from '../cpu.ts'
-import type { Job, JobContext, Row, Sample } from '../row.ts'
+import type { BenchRow, BenchSample, Job, JobContext } from '../row.ts'
 import type { WatchMessage, WatchSpec } from '../watch-spec.ts'
 
 const VALUE_BYTES = 256
 
-const row: Row = {
+const row: BenchRow = {
   name: 'watch',
   title: '1,000 streaming watchers, one key',
-  measures: [
+  metrics: [
     { id: 'rate', label: 'events/s', digits: 0, goal: { of: 'ratio', bound: 'min', limit: 3 } },
     { id: 'cpuMicros', label: 'CPU us/event', digits: 2 },
     { id: 'clientShare', label: 'share of a core used by the watchers', digits: 2 },
   ],
 }
 
-/** The one job of this family. */
-export const watchJob: Job = { rows: [row], ownCluster: false, run: async (context) => [await run(context)] }
+export const watchJob: Job = { rows: [row], needsOwnCluster: false, run: async (context) => [await run(context)] }
 
-async function run({ cluster, workspace, effort }: JobContext): Promise<Sample> {
+async function run({ cluster, workspace, effort }: JobContext): Promise<BenchSample> {
   const leader = await cluster.leader()
   const spec: WatchSpec = {
     url: leader.clientUrl,

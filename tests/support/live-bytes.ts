@@ -30,7 +30,7 @@ export async function liveBytes(): Promise<number> {
   }
 }
 
-/** Bytes in use of a process that was started with `INSPECTED`. Rejects when it was not, or does not answer. */
+/** Bytes in use of a process that was started with `INSPECTOR_ARGS`. Rejects when it was not, or does not answer. */
 export async function liveBytesOf(child: Child): Promise<number> {
   const [, url] = await child.untilOutput(/^Debugger listening on (ws:\S+)$/m)
   const inspector = new WebSocket(url as string)

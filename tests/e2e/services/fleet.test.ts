@@ -94,7 +94,7 @@ test("the benchmark's simulated agent sends what the real one sends", async () =
   const trust = createSecureContext({ ca: readFileSync(simulated.caFile) })
   const agent = new SimulatedAgent(0, TOKEN, trust, { endpoints: [simulated.url], instances: 1000 })
   onTestFinished(() => agent.close())
-  await agent.begin()
+  await agent.start()
   await simulated.renewals(1)
   const steady = await Promise.all(
     [real, simulated].map(async ({ renewals }) => [...new Set(await renewals(2))].sort()),

@@ -1,6 +1,6 @@
 /**
- * Connections of a simulated agent: the bytes that undici sends, at a fraction of its CPU and memory. Ten thousand agents share two cores
- * with the members here.
+ * The transport of a simulated agent. It sends the same bytes as undici with a fraction of the CPU and memory, because ten thousand agents
+ * share two cores with the members.
  */
 
 import { connect, type SecureContext, type TLSSocket } from 'node:tls'
@@ -16,18 +16,18 @@ import {
 } from '../../src/client/transport/transport.ts'
 
 /**
- * Of all agents of this process. Real ones have a CPU each. Here a thousand handshakes at once would make every agent late for its own
- * timeouts. So they take turns, and streams give way to renewals as they do at a crowded member.
+ * Limits concurrent TLS handshakes across all agents of this process. Real agents each have their own CPU, but here a thousand simultaneous
+ * handshakes would make every agent time out. Streams get fewer slots than renewals, as they do at an overloaded member.
  */
 const HANDSHAKES = new Semaphore(16)
 const STREAM_HANDSHAKES = new Semaphore(2)
 
-export class BareWire implements Transport {
+export class RawTlsTransport implements Transport {
   readonly #secureContext: SecureContext
   readonly #token: string
-  /** Those that wait for no answer, by origin. */
+  /** Idle connections, by origin. */
   readonly #idle = new Map<string, TLSSocket>()
-  /** By origin. */
+  /** TLS sessions for resumption, by origin. */
   readonly #sessions = new Map<string, Buffer>()
 
   constructor(secureContext: SecureContext, token: string) {
@@ -35,8 +35,8 @@ export class BareWire implements Transport {
     this.#token = token
   }
 
-  send(endpoint: string, ask: Request, timeoutMs: number): Promise<StreamingResponse> {
-    return sendWithRedirects(endpoint, ask.target, (origin) => this.#request(origin, ask, timeoutMs))
+  send(endpoint: string, request: Request, timeoutMs: number): Promise<StreamingResponse> {
+    return sendWithRedirects(endpoint, request.target, (origin) => this.#request(origin, request, timeoutMs))
   }
 
   isNeverSent(): boolean {
@@ -52,7 +52,7 @@ export class BareWire implements Transport {
     this.#idle.clear()
   }
 
-  /** A new connection that speaks Latin-1. Its errors show as its end, which may have come already. */
+  /** Opens a connection with Latin-1 encoding. An error only closes the socket, so it may already be closed when it is returned. */
   open(origin: string, isForStream = false): Promise<TLSSocket> {
     const begin = (): Promise<TLSSocket> => HANDSHAKES.run(() => this.#connect(origin))
     return isForStream ? STREAM_HANDSHAKES.run(begin) : begin()
@@ -73,17 +73,17 @@ export class BareWire implements Transport {
       .on('error', () => {})
       .setEncoding('latin1')
       .setNoDelay(true)
-    const tooLong = setTimeout(() => socket.destroy(), CONNECT_MS_MAX)
+    const timer = setTimeout(() => socket.destroy(), CONNECT_MS_MAX)
     return new Promise((resolve) => {
       const end = (): void => {
-        clearTimeout(tooLong)
+        clearTimeout(timer)
         resolve(socket)
       }
       socket.once('secureConnect', end).once('close', end)
     })
   }
 
-  textOf(
+  serializeRequest(
     origin: string,
     { method, target, form, contentType = 'application/x-www-form-urlencoded', isAnonymous }: Request,
   ): string {
@@ -93,34 +93,34 @@ export class BareWire implements Transport {
     return `${method} ${target} HTTP/1.1\r\nhost: ${origin.slice('https://'.length)}\r\nconnection: keep-alive\r\n${login}x-muster-login: explain\r\n${body}`
   }
 
-  async #request(origin: string, ask: Request, timeoutMs: number): Promise<RawResponse> {
+  async #request(origin: string, request: Request, timeoutMs: number): Promise<RawResponse> {
     const socket = this.#idle.get(origin) ?? (await this.open(origin))
     if (socket.destroyed) throw new Error('no connection')
     if (this.#idle.get(origin) === socket) this.#idle.delete(origin)
     return new Promise((resolve, reject) => {
       let text = ''
-      const tooLong = setTimeout(() => socket.destroy(), timeoutMs)
+      const timer = setTimeout(() => socket.destroy(), timeoutMs)
       const onClose = (): void => {
-        clearTimeout(tooLong)
+        clearTimeout(timer)
         reject(new Error('the connection has ended'))
       }
-      const onData = (piece: string): void => {
-        text += piece
-        const answer = answerIn(text)
-        if (answer === undefined) return
-        clearTimeout(tooLong)
+      const onData = (chunk: string): void => {
+        text += chunk
+        const response = parseResponse(text)
+        if (response === undefined) return
+        clearTimeout(timer)
         socket.off('data', onData).off('close', onClose)
         if (this.#idle.has(origin)) socket.destroy()
         else this.#idle.set(origin, socket)
-        resolve(answer)
+        resolve(response)
       }
-      socket.on('data', onData).on('close', onClose).write(this.textOf(origin, ask), 'latin1')
+      socket.on('data', onData).on('close', onClose).write(this.serializeRequest(origin, request), 'latin1')
     })
   }
 }
 
-/** Undefined: it is not complete yet. */
-function answerIn(text: string): RawResponse | undefined {
+/** Returns undefined while the response is incomplete. */
+function parseResponse(text: string): RawResponse | undefined {
   const bodyAt = text.indexOf('\r\n\r\n') + 4
   if (bodyAt < 4) return undefined
   const headers: Record<string, string> = {}
@@ -128,9 +128,9 @@ function answerIn(text: string): RawResponse | undefined {
     headers[name.toLowerCase()] = value
   const length = headers['content-length']
   if (length === undefined ? !text.endsWith('\r\n0\r\n\r\n') : text.length < bodyAt + Number(length)) return undefined
-  // JSON has no CR, so every second piece is a chunk.
-  const pieces = text.slice(bodyAt).split('\r\n')
-  const whole = length === undefined ? pieces.filter((_, at) => at % 2 === 1).join('') : text.slice(bodyAt)
-  const body = { text: async () => whole, dump: async () => {} } as ResponseBody
-  return { status: Number(text.slice(9, 12)), headers: { ...headers, 'content-length': String(whole.length) }, body }
+  // JSON contains no CR, so the lines alternate between chunk sizes and chunk data.
+  const lines = text.slice(bodyAt).split('\r\n')
+  const bodyText = length === undefined ? lines.filter((_, at) => at % 2 === 1).join('') : text.slice(bodyAt)
+  const body = { text: async () => bodyText, dump: async () => {} } as ResponseBody
+  return { status: Number(text.slice(9, 12)), headers: { ...headers, 'content-length': String(bodyText.length) }, body }
 }

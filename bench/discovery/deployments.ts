@@ -1,38 +1,38 @@
 /**
- * Starts the servers that the rows of discovery share, with their services in them.
+ * Starts the servers that the discovery benchmarks share, and loads the services into them.
  *
- * With TLS, muster also checks the token of a user who is not root. etcd and Consul get no login: etcd's v2 API would check a bcrypt hash
- * for every request, and the rows would measure nothing else.
+ * With TLS, muster also checks the token of a non-root user. etcd and Consul run without auth, because etcd's v2 API would check a bcrypt
+ * hash on every request and that would dominate the results.
  */
 
 import { freePort } from '../../tests/support/free-port.ts'
-import type { Login } from '../clients/requests.ts'
-import { Cluster } from '../cluster.ts'
+import type { BenchLogin } from '../clients/requests.ts'
+import { BenchCluster } from '../cluster.ts'
 import { startConsul } from '../consul.ts'
 import { type Contender, isInstalled, withFlags } from '../contenders.ts'
-import type { Site, SiteKind } from '../row.ts'
-import { enable, tokenOf } from '../rows/tokens.ts'
-import { certificates, startWithTls } from '../tls-cluster.ts'
+import type { Deployment, DeploymentKind } from '../row.ts'
+import { createToken, enableAuth } from '../rows/tokens.ts'
+import { createCertificates, startWithTls } from '../tls-cluster.ts'
 import type { Workspace } from '../workspace.ts'
 import { fillCatalog, fillConsul, fillKeys } from './services.ts'
 
 const USER = 'shop'
 
-/** Undefined where it would take Consul, and that is not installed. */
-export async function startSite(
-  { api, hasTls }: SiteKind,
+/** Returns undefined if the deployment needs Consul and Consul is not installed. */
+export async function startDeployment(
+  { api, hasTls }: DeploymentKind,
   contender: Contender,
   workspace: Workspace,
-): Promise<Site | undefined> {
+): Promise<Deployment | undefined> {
   const { label } = contender
   const isEtcd = label === 'etcd'
-  if (api === 'catalog' && isEtcd) return isInstalled('consul') ? consulSite(hasTls, workspace) : undefined
+  if (api === 'catalog' && isEtcd) return isInstalled('consul') ? startConsulDeployment(hasTls, workspace) : undefined
   const dns = api === 'catalog' ? { port: await freePort(), domain: 'muster' } : undefined
-  const own = withFlags(contender, dns === undefined ? [] : [`--listen-dns=127.0.0.1:${dns.port}`])
+  const configured = withFlags(contender, dns === undefined ? [] : [`--listen-dns=127.0.0.1:${dns.port}`])
   const count = api === 'catalog' ? 1 : 3
   const { cluster, endpoints } = hasTls
-    ? await startWithTls(own, workspace, count)
-    : { cluster: await Cluster.start(own, workspace, [], count), endpoints: [] }
+    ? await startWithTls(configured, workspace, count)
+    : { cluster: await BenchCluster.start(configured, workspace, [], count), endpoints: [] }
   try {
     const leader = await cluster.leader()
     await (api === 'catalog' ? fillCatalog : fillKeys)(leader.clientUrl)
@@ -46,17 +46,17 @@ export async function startSite(
   }
 }
 
-async function logIn(cluster: Cluster): Promise<Login> {
-  await using root = await enable(cluster, [USER], '/services/*')
-  return { user: USER, token: await tokenOf(root, USER) }
+async function logIn(cluster: BenchCluster): Promise<BenchLogin> {
+  await using root = await enableAuth(cluster, [USER], '/services/*')
+  return { user: USER, token: await createToken(root, USER) }
 }
 
-async function consulSite(hasTls: boolean, workspace: Workspace): Promise<Site> {
-  const { certFile, keyFile } = await certificates(workspace)
+async function startConsulDeployment(hasTls: boolean, workspace: Workspace): Promise<Deployment> {
+  const { certFile, keyFile } = await createCertificates(workspace)
   const [port, tlsPort] = await Promise.all([freePort(), freePort()])
   const { urls, pids, stop } = await startConsul(workspace, 1, [
     `ports { dns=${port} https=${tlsPort} } cert_file="${certFile}" key_file="${keyFile}"`,
-    // The first election would take up to ten seconds.
+    // With the default multiplier, the first election would take up to ten seconds.
     'performance { raft_multiplier=1 }',
   ])
   const [plainUrl = ''] = urls
