@@ -1,17 +1,18 @@
 #!/usr/bin/env node
 /**
- * The tool's command.
+ * Entry point of the `muster` CLI.
  *
- * Owns: the check of Node.js's version. Imports the rest (`muster/main.ts`) only after that, because an old Node.js cannot load it.
+ * It checks the Node.js version before it imports `muster/main.ts`, because an old Node.js cannot load that code.
  */
 import process from 'node:process'
 import { isTooOld } from '../src/platform/node-version.ts'
-import { toolCacheFolder } from './loading/cache-folders.ts'
+import { cliCacheFolder } from './loading/cache-folders.ts'
 import { hideSecretArguments } from './runtime/process-title.ts'
 
 hideSecretArguments()
 if (isTooOld()) await (await import('./runtime/switch.ts')).switchRuntime('muster')
-// Node.js opens its debugger on this signal, for anybody on this machine. Commands that pass it on have a listener of their own.
+// By default this signal starts Node.js's debugger, which any local user can connect to. Commands that forward the signal add their own
+// listener.
 process.on('SIGUSR1', () => {})
 
-await (await import('./loading/from-sources.ts')).runTool(toolCacheFolder())
+await (await import('./loading/from-sources.ts')).runCli(cliCacheFolder())

@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 /**
- * The server's command.
+ * Entry point of the `musterd` server.
  *
- * Owns: the check of Node.js's version, and command lines that begin with a program: etcd's images have no entrypoint, so those written
- * for them say `etcd …` or `etcdctl …`. Imports the rest only after that, because an old Node.js cannot load it.
+ * It checks the Node.js version before it imports the server, because an old Node.js cannot load that code. It also accepts a program name
+ * as the first argument: etcd's container images have no entrypoint, so command lines written for them begin with `etcd` or `etcdctl`.
  */
 import { basename } from 'node:path'
 import process from 'node:process'
@@ -13,9 +13,9 @@ import { serverCacheFolder } from './loading/cache-folders.ts'
 if (isTooOld()) await (await import('./runtime/switch.ts')).switchRuntime('musterd')
 
 const program = basename(process.argv[2] ?? '')
-const isTool = program === 'etcdctl' || program === 'muster'
-if (isTool || program === 'etcd' || program === 'musterd') process.argv.splice(2, 1)
-if (isTool) await import('./muster.ts')
+const isCli = program === 'etcdctl' || program === 'muster'
+if (isCli || program === 'etcd' || program === 'musterd') process.argv.splice(2, 1)
+if (isCli) await import('./muster.ts')
 else {
   const { setHeapLimit } = await import('./musterd/heap-limit.ts')
   setHeapLimit()

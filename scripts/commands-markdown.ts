@@ -1,6 +1,6 @@
 /** The text of `docs/commands.md`: every command of `muster`, from the declarations that also make its `--help`. */
 import { type Command, Help } from 'commander'
-import { JOBS } from '../bin/muster/cli/overview.ts'
+import { COMMAND_GROUPS } from '../bin/muster/cli/overview.ts'
 import { fullProgram } from '../bin/muster/main.ts'
 import { VARIABLES_READ, VARIABLES_SET } from './command-variables.ts'
 
@@ -18,7 +18,7 @@ const help = new Help()
 export async function renderCommandsPage(): Promise<string> {
   const program = await fullProgram()
   const named = (name: string) => program.commands.filter((command) => command.name() === name)
-  const jobs = JOBS.map(([job, names]) => ({ job, commands: names.flatMap(named) }))
+  const jobs = COMMAND_GROUPS.map(([job, names]) => ({ job, commands: names.flatMap(named) }))
   const contents = jobs.flatMap(({ job, commands }) =>
     commands.map((command, at) => [at === 0 ? job : '', ...summaryRow(command)]),
   )

@@ -1,37 +1,38 @@
 /**
- * Where compiled code is kept for the next start.
+ * Chooses the folders in which compiled code is cached for the next start.
  *
- * Owns: the folders. What lies there is run, so nobody else may be able to write it. Without such a folder starts are slower, and nothing
- * else.
+ * The cached code is executed, so other users must not be able to write to the folder. Without a suitable folder, startup is only slower.
  */
 import { lstatSync, mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
 
-const RIGHTS_OF_OTHERS = 0o077
+const GROUP_AND_OTHER_BITS = 0o077
 
-/** Undefined: nothing is kept. */
-export function toolCacheFolder(): string | undefined {
-  return unlessChosen(userCacheFolder)
+/** Returns the CLI's compile cache folder, or undefined if caching is off. */
+export function cliCacheFolder(): string | undefined {
+  return resolveCacheFolder(userCacheFolder)
 }
 
-/** Undefined for a user without a home. */
+/** Returns undefined if the user has no home directory. */
 export function userCacheFolder(): string | undefined {
   const { XDG_CACHE_HOME, HOME } = process.env
   const caches = XDG_CACHE_HOME || (HOME && join(HOME, '.cache'))
   return caches ? join(caches, 'muster') : undefined
 }
 
-/** A server's user often has no home, or has its data directory for one. So this is a private folder among the temporary files. */
+/**
+ * Returns a private folder in the temporary directory. A server's user often has no home directory, or uses the data directory as its home.
+ */
 export function serverCacheFolder(): string | undefined {
-  return unlessChosen(privateFolder)
+  return resolveCacheFolder(privateFolder)
 }
 
-/** The two variables of Node.js come first. */
-function unlessChosen(usual: () => string | undefined): string | undefined {
+/** Node.js's own environment variables take precedence over the default folder. */
+function resolveCacheFolder(defaultFolder: () => string | undefined): string | undefined {
   const { NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE } = process.env
-  return NODE_DISABLE_COMPILE_CACHE === undefined ? NODE_COMPILE_CACHE || usual() : undefined
+  return NODE_DISABLE_COMPILE_CACHE === undefined ? NODE_COMPILE_CACHE || defaultFolder() : undefined
 }
 
 function privateFolder(): string | undefined {
@@ -40,10 +41,10 @@ function privateFolder(): string | undefined {
   const folder = join(tmpdir(), `muster-cache-${uid}`)
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 })
-    const found = lstatSync(folder)
-    return found.isDirectory() && found.uid === uid && (found.mode & RIGHTS_OF_OTHERS) === 0 ? folder : undefined
+    const stats = lstatSync(folder)
+    return stats.isDirectory() && stats.uid === uid && (stats.mode & GROUP_AND_OTHER_BITS) === 0 ? folder : undefined
   } catch {
-    // A root that is read-only, for example.
+    // For example, the root file system is read-only.
     return undefined
   }
 }

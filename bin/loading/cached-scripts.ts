@@ -1,11 +1,11 @@
 /**
  * Loads bundled CommonJS scripts together with the code that V8 compiled for them in an earlier process.
  *
- * Owns: the files of that cache. Node.js's own cache is made before a module runs, so it lacks the functions, and every start compiles them
- * again. This one is made when the start is over. Leaves to others: which folder may be trusted (`cache-folders.ts`).
+ * Node.js's own compile cache is created before a module runs, so it lacks lazily compiled functions and every start compiles them again.
+ * This cache is created after startup. `cache-folders.ts` chooses a folder that can be trusted.
  *
- * A file is named after the CRC-32 of its source, and holds the CRC-32 of the code and then the code. V8 itself compares only its version, its
- * flags and the length of the source, and would run damaged code.
+ * A cache file is named after the CRC-32 of its source. It holds the CRC-32 of the code, followed by the code. V8 itself compares only its
+ * version, its flags and the length of the source, and would run corrupt code.
  */
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -14,7 +14,7 @@ import process from 'node:process'
 import { Script } from 'node:vm'
 import { crc32 } from 'node:zlib'
 
-const HEAD_BYTES = 4
+const HEADER_BYTES = 4
 
 interface Uncached {
   readonly script: Script
@@ -26,15 +26,15 @@ export class CachedScripts {
   readonly #modules = new Map<string, { exports: unknown }>()
   readonly #uncached: Uncached[] = []
 
-  /** @param folder Undefined: nothing is read or kept. */
+  /** @param folder The cache folder. Undefined disables the cache. */
   constructor(folder: string | undefined) {
     this.#folder = folder && join(folder, `scripts-${process.version}-${process.arch}`)
   }
 
-  /** Runs the script at `path` once, and returns its exports. What it requires from its own folder is loaded in the same way. */
+  /** Runs the script at `path` once and returns its exports. Scripts that it requires from its own folder are loaded the same way. */
   load(path: string): unknown {
-    const known = this.#modules.get(path)
-    if (known !== undefined) return known.exports
+    const loaded = this.#modules.get(path)
+    if (loaded !== undefined) return loaded.exports
     const module = { exports: {} }
     this.#modules.set(path, module)
     const folder = dirname(path)
@@ -44,13 +44,13 @@ export class CachedScripts {
     return module.exports
   }
 
-  /** Saves the code of the scripts that had none, with all functions that have run so far. */
-  keep(): void {
+  /** Saves the compiled code of the scripts that were not cached, including all functions that have run so far. */
+  save(): void {
     for (const { script, file } of this.#uncached.splice(0)) {
       const code = script.createCachedData()
-      const head = Buffer.alloc(HEAD_BYTES)
-      head.writeUInt32BE(crc32(code))
-      replace(file, Buffer.concat([head, code]))
+      const header = Buffer.alloc(HEADER_BYTES)
+      header.writeUInt32BE(crc32(code))
+      writeAtomically(file, Buffer.concat([header, code]))
     }
   }
 
@@ -69,24 +69,24 @@ export class CachedScripts {
 function readCode(file: string): Buffer | undefined {
   try {
     const bytes = readFileSync(file)
-    const code = bytes.subarray(HEAD_BYTES)
+    const code = bytes.subarray(HEADER_BYTES)
     return bytes.readUInt32BE() === crc32(code) ? code : undefined
   } catch {
-    // It is missing, or shorter than its head.
+    // The file is missing, or shorter than its header.
     return undefined
   }
 }
 
-/** Several members may start at once, and share the folder. */
-function replace(file: string, bytes: Buffer): void {
-  const own = `${file}.${process.pid}`
+/** Writes a temporary file and renames it, because several members may start at once and share the folder. */
+function writeAtomically(file: string, bytes: Buffer): void {
+  const tempFile = `${file}.${process.pid}`
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
     try {
-      writeFileSync(own, bytes, { mode: 0o600 })
-      renameSync(own, file)
+      writeFileSync(tempFile, bytes, { mode: 0o600 })
+      renameSync(tempFile, file)
     } finally {
-      rmSync(own, { force: true })
+      rmSync(tempFile, { force: true })
     }
   } catch {
     // The folder is full or read-only, so the next start compiles again.

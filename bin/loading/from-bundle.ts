@@ -1,6 +1,6 @@
 /**
- * Runs the two commands from the scripts that `scripts/bundle.mjs` makes. The build puts this file in the place of `from-sources.ts`, in the
- * folder of those scripts.
+ * Runs `muster` and `musterd` from the bundles that `scripts/bundle.mjs` creates. The build substitutes this file for `from-sources.ts` and
+ * puts it in the same folder as the bundles.
  */
 import { join } from 'node:path'
 import process from 'node:process'
@@ -9,12 +9,12 @@ import { CachedScripts } from './cached-scripts.ts'
 export async function runServer(cacheFolder: string | undefined): Promise<void> {
   const scripts = new CachedScripts(cacheFolder)
   const { serve } = scripts.load(join(import.meta.dirname, 'serve.cjs')) as typeof import('../musterd/serve.ts')
-  await serve(() => scripts.keep())
+  await serve(() => scripts.save())
 }
 
-export async function runTool(cacheFolder: string | undefined): Promise<void> {
+export async function runCli(cacheFolder: string | undefined): Promise<void> {
   const scripts = new CachedScripts(cacheFolder)
-  process.once('exit', () => scripts.keep())
+  process.once('exit', () => scripts.save())
   const { main } = scripts.load(join(import.meta.dirname, 'main.cjs')) as typeof import('../muster/main.ts')
   await main()
 }

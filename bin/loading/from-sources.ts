@@ -1,6 +1,6 @@
 /**
- * Runs the two commands from their sources, with Node.js's own cache of compiled code. The build puts `from-bundle.ts` in the place of this
- * file. Both functions take the folder of the cache, or undefined for none.
+ * Runs `muster` and `musterd` from their sources, with Node.js's own compile cache. The build replaces this file with `from-bundle.ts`.
+ * Both functions take the cache folder, or undefined to disable the cache.
  */
 import { enableCompileCache, flushCompileCache } from 'node:module'
 
@@ -9,7 +9,7 @@ export async function runServer(cacheFolder: string | undefined): Promise<void> 
   await (await import('../musterd/serve.ts')).serve(flushCompileCache)
 }
 
-export async function runTool(cacheFolder: string | undefined): Promise<void> {
+export async function runCli(cacheFolder: string | undefined): Promise<void> {
   if (cacheFolder !== undefined) enableCompileCache(cacheFolder)
   await (await import('../muster/main.ts')).main()
 }

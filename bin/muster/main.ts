@@ -1,15 +1,15 @@
 /**
- * The tool as a process: which commands it has, and which file knows what to do for each.
+ * The CLI's main function, and the table that maps each command to the file that implements it.
  *
- * Owns: the table of commands. A file is read when its command is asked for, because starting is most
- * of what a short command costs. Leaves to others: parsing (`cli/dispatch.ts`), the order in help (`cli/overview.ts`), the commands themselves.
+ * A file is imported only when its command is used, because startup is most of the cost of a short command. `cli/dispatch.ts` parses the
+ * arguments, and `cli/overview.ts` orders the commands in the help.
  */
 import process from 'node:process'
 import { Command } from 'commander'
 import { printableLines } from '../../src/platform/printable.ts'
 import { addGlobalOptions } from './cli/connection.ts'
 import { type CommandFile, dispatch, withAllCommands } from './cli/dispatch.ts'
-import { noteConnection } from './cli/hints.ts'
+import { setHintContext } from './cli/hints.ts'
 
 const FILES: readonly CommandFile[] = [
   {
@@ -92,11 +92,11 @@ const FILES: readonly CommandFile[] = [
 
 export async function main(): Promise<void> {
   if (process.pid === 1) await (await import('../../src/platform/supervisor/init-process.ts')).actAsInit()
-  noteConnection({})
+  setHintContext({})
   await dispatch(makeProgram, FILES, process.argv.slice(2))
 }
 
-/** A program with every command. */
+/** Creates the commander program with all commands loaded. */
 export function fullProgram(): Promise<Command> {
   return withAllCommands(makeProgram(), FILES)
 }

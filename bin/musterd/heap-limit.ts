@@ -1,8 +1,8 @@
 /**
- * Lets V8's heap grow to what the container or machine allows.
+ * Lets V8's heap grow to the memory that the container or machine allows.
  *
- * Owns: starting Node.js again with that limit, in the same process. By itself V8 takes half of the memory and at most 4 GiB, and the limit
- * cannot be changed once it runs. Where the limit stays low, the member refuses writes sooner (`src/platform/supervisor/memory-limit.ts`).
+ * By default V8 uses half of the memory and at most 4 GiB, and the limit cannot be changed at run time. So Node.js is re-executed in the
+ * same process with the right limit. If the limit stays low, the member refuses writes sooner (`src/platform/supervisor/memory-limit.ts`).
  */
 
 import { totalmem } from 'node:os'
@@ -10,51 +10,58 @@ import process from 'node:process'
 import { isDeepStrictEqual } from 'node:util'
 import { allowedBytes, HEAP_PERCENT, nodeOptions } from '../../src/platform/supervisor/memory-limit.ts'
 
-/** What the launcher of the packages passes. Node.js takes it of the memory that it finds itself. */
+/** The option that the launcher in the packages passes. Node.js applies the percentage to the memory that it detects itself. */
 const LAUNCHER_OPTION = `--max-old-space-size-percentage=${HEAP_PERCENT}`
 
 const MIB = 2 ** 20
 /**
- * What V8 gives the young generation, of the memory that it finds itself. Where only we know the limit, as in a systemd slice, V8 would take
- * the most, and with it all the memory that the heap leaves free.
+ * The fraction of the detected memory that V8 gives to the young generation. If V8 cannot detect the limit, as in a systemd slice, it would
+ * use its maximum, and with that all the memory that the heap leaves free.
  */
-const YOUNG_PART = 3 / 128
+const YOUNG_FRACTION = 3 / 128
 const YOUNG_MIB_MAX = 96
 
-/** glibc then gives large blocks back when they are freed. That saves a busy member 50 MiB, which matters only if it is small. */
+/**
+ * Makes glibc return large blocks to the system when they are freed. That saves a busy member 50 MiB, which matters only with little
+ * memory.
+ */
 const FRUGAL_MALLOC = { MALLOC_MMAP_THRESHOLD_: String(MIB) }
 const SMALL_BYTES_MAX = 1024 * MIB
 
 /**
- * Does not return if it starts again. Call it before anything is opened.
+ * Does not return if it re-executes the process. Call it before anything is opened.
  *
- * @param statedBytes `--memory-limit-bytes`, once the options are read.
+ * @param statedBytes The value of `--memory-limit-bytes`, once the options have been read.
  */
 export function setHeapLimit(statedBytes = 0): void {
   const memoryBytes = allowedBytes(statedBytes)
   const wanted = optionsFor(memoryBytes)
   const isSmall = memoryBytes < SMALL_BYTES_MAX
-  const byNode = optionsFor(Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem()))
-  if (isGiven(wanted) || (isGiven([LAUNCHER_OPTION]) && !isSmall && isDeepStrictEqual(wanted, byNode))) return
-  const ours = [[LAUNCHER_OPTION], optionsFor(allowedBytes())].find(isGiven) ?? []
-  const others = process.execArgv.slice(ours.length)
-  if (/--max-(old-space|heap)-size/.test(nodeOptions(others)) || wouldLoseSomething(statedBytes > 0)) return
+  const nodeDefaults = optionsFor(Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem()))
+  if (
+    wasStartedWith(wanted) ||
+    (wasStartedWith([LAUNCHER_OPTION]) && !isSmall && isDeepStrictEqual(wanted, nodeDefaults))
+  )
+    return
+  const ownOptions = [[LAUNCHER_OPTION], optionsFor(allowedBytes())].find(wasStartedWith) ?? []
+  const others = process.execArgv.slice(ownOptions.length)
+  if (/--max-(old-space|heap)-size/.test(nodeOptions(others)) || isReexecUnsafe(statedBytes > 0)) return
   const env = isSmall ? { ...FRUGAL_MALLOC, ...process.env } : process.env
   process.execve?.(process.execPath, [process.argv0, ...wanted, ...others, ...process.argv.slice(1)], env)
 }
 
 function optionsFor(memoryBytes: number): readonly string[] {
   const old = Math.floor((memoryBytes * HEAP_PERCENT) / 100 / MIB)
-  const young = Math.min(Math.ceil((memoryBytes * YOUNG_PART) / MIB), YOUNG_MIB_MAX)
+  const young = Math.min(Math.ceil((memoryBytes * YOUNG_FRACTION) / MIB), YOUNG_MIB_MAX)
   return [`--max-old-space-size=${old}`, `--max-heap-size=${old + young}`]
 }
 
-function isGiven(options: readonly string[]): boolean {
+function wasStartedWith(options: readonly string[]): boolean {
   return isDeepStrictEqual(process.execArgv.slice(0, options.length), options)
 }
 
-/** Only the three standard streams stay open, and Node.js's permissions may forbid the call. */
-function wouldLoseSomething(hasReadOptions: boolean): boolean {
+/** A re-exec closes all descriptors except the three standard streams, and Node.js's permission model may forbid it. */
+function isReexecUnsafe(hasReadOptions: boolean): boolean {
   const settings = Object.entries(process.env).filter(([name]) => /^(MUSTER|ETCD)_/.test(name))
   const words = [...process.argv, ...settings.flat()].join(' ')
   const namesDescriptor = /\/(dev|proc\/self)\/fd\//.test(words) || (hasReadOptions && words.includes('/dev/stdin'))

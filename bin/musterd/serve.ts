@@ -1,8 +1,6 @@
 /**
- * The server as a process: read the options, start what they say, stop it on signals.
- *
- * Owns: the process: its arguments, standard streams, signals and exit status. Leaves to others: whether this Node.js is fit for it
- * (`../musterd.ts`).
+ * The `musterd` process: reads the options, starts the server, and stops it on a signal. It handles the standard streams and the exit
+ * status. `../musterd.ts` has already checked the Node.js version.
  */
 
 import { openSync } from 'node:fs'
@@ -13,17 +11,17 @@ import { printable, printableStack } from '../../src/platform/printable.ts'
 import type { ServiceManager } from '../../src/platform/supervisor/systemd-notify.ts'
 import type { Config } from '../../src/server/config/config.ts'
 import type { RunningServer } from '../../src/server/running.ts'
+import { tuneGarbageCollector } from './gc-tuning.ts'
 import { setHeapLimit } from './heap-limit.ts'
-import { keepPausesShort } from './short-pauses.ts'
 
-/** How long a stop may take before the process ends anyway. Supervisors commonly kill after 10 s. */
+/** How long a graceful shutdown may take before the process exits anyway. Supervisors commonly kill after 10 s. */
 const STOP_MS_MAX = 5_000
-/** The next word of progress comes sooner. */
+/** Each progress report extends systemd's start timeout by this much. The next report comes sooner. */
 const PROGRESS_MS_MAX = 30_000
-/** Two signals in so short a time are one: under npm, Ctrl-C comes from the terminal and again from npm. */
+/** Two signals within this time count as one. Under npm, Ctrl-C arrives from the terminal and again from npm. */
 const SAME_SIGNAL_MS = 1_000
 
-// There is one process, so there is one of each. `serve` sets them in this order.
+// Process-wide state. `serve` sets these variables in this order.
 let config: Config
 let output: ProcessLog
 let serviceManager: ServiceManager | undefined
@@ -31,15 +29,15 @@ let started: RunningServer | undefined
 let stoppingSinceMs: number | undefined
 
 /**
- * Resolves once clients are served, and ends the process if they never will be.
+ * Resolves once clients are being served. Exits the process if startup fails.
  *
- * @param keepCompiledCode is called when the code of a whole start has run.
+ * @param saveCompiledCode Called once all the startup code has run.
  */
-export async function serve(keepCompiledCode: () => void): Promise<void> {
-  // Whoever read the output may go away; that is no reason to stop serving.
+export async function serve(saveCompiledCode: () => void): Promise<void> {
+  // Keep serving if the reader of the output closes its pipe.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
 
-  // Node.js opens its debugger on this signal, for anybody on this machine.
+  // By default this signal starts Node.js's debugger, which any local user can connect to.
   process.on('SIGUSR1', () => {})
   if (process.pid === 1) await (await import('../../src/platform/supervisor/init-process.ts')).actAsInit()
 
@@ -57,29 +55,31 @@ export async function serve(keepCompiledCode: () => void): Promise<void> {
   process.on('SIGINT', stop)
 
   const { start } = await import('../../src/server/server.ts')
-  // Whoever waits for `READY=1` gives up after a time of its own, and is asked for more while a long start goes on.
-  const running = await start(config, output.log, (sentence) => {
-    serviceManager?.notify(`STATUS=${sentence}\nEXTEND_TIMEOUT_USEC=${PROGRESS_MS_MAX * 1000}`)
+  // systemd waits only a limited time for `READY=1`, so extend its timeout while a long start is making progress.
+  const running = await start(config, output.log, (message) => {
+    serviceManager?.notify(`STATUS=${message}\nEXTEND_TIMEOUT_USEC=${PROGRESS_MS_MAX * 1000}`)
   }).catch(fail)
   started = running
-  void running.finished.then((fatal) => (fatal === undefined ? end(0) : fail(fatal)))
+  void running.finished.then((fatal) => (fatal === undefined ? flushAndExit(0) : fail(fatal)))
   await running.ready.catch(fail)
 
-  keepCompiledCode()
-  keepPausesShort()
+  saveCompiledCode()
+  tuneGarbageCollector()
   const description = printable(running.describe())
   process.stdout.write(`musterd is ready: ${description}\n`)
   serviceManager?.notify(`READY=1\nSTATUS=${description}`)
 }
 
-/** Ends the process where the words ask for help or are wrong. */
+/** Exits the process if the arguments request help or are invalid. */
 async function readOptions(): Promise<{ readonly config: Config; readonly warnings: readonly string[] }> {
   const { loadConfig } = await import('../../src/server/config/load.ts')
   const loaded = loadConfig(process.argv.slice(2), process.env)
   if (!('exit' in loaded)) return loaded
   const { stdout = '', stderr = '', code } = loaded.exit
   process.stdout.write(stdout)
-  process.stderr.write(code !== 0 && asksForJson() ? await fatalJson(stderr.replace(/^musterd: /, '').trim()) : stderr)
+  process.stderr.write(
+    code !== 0 && isJsonLogRequested() ? await fatalJson(stderr.replace(/^musterd: /, '').trim()) : stderr,
+  )
   process.exit(code)
 }
 
@@ -93,19 +93,24 @@ async function openLog(): Promise<ProcessLog> {
   })
 }
 
-/** A file is appended to, and made for this user's group and no one else when it is missing. */
+/** Appends to a log file. A missing file is created readable only by this user and group. */
 async function logDescriptor(target: string): Promise<number> {
   if (target === 'stderr') return process.stderr.fd
   if (target === 'stdout') return process.stdout.fd
   try {
     return openSync(target, 'a', 0o640)
   } catch (error) {
-    await say(`cannot write the log to ${target}: ${(error as Error).message}`, { code: 'MUSTER_LOG_UNWRITABLE' })
+    await printFatal(`cannot write the log to ${target}: ${(error as Error).message}`, {
+      code: 'MUSTER_LOG_UNWRITABLE',
+    })
     process.exit(1)
   }
 }
 
-/** The first signal stops in order; a second one ends at once. While the data is still being read there is nothing to stop. */
+/**
+ * The first signal starts a graceful shutdown, and a second one exits at once. While the data is still loading, there is nothing to shut
+ * down.
+ */
 function stop(signal: NodeJS.Signals): void {
   const nowMs = performance.now()
   if (stoppingSinceMs !== undefined) {
@@ -116,47 +121,55 @@ function stop(signal: NodeJS.Signals): void {
   output.log.info({ signal }, 'stopping')
   serviceManager?.notify('STOPPING=1\nSTATUS=stopping')
   if (started === undefined) {
-    void end(0)
+    void flushAndExit(0)
     return
   }
   setTimeout(() => {
-    const told = say(`gave up on a graceful shutdown after ${STOP_MS_MAX} ms`, { code: 'MUSTER_STOP_TOO_SLOW' })
-    void told.finally(() => process.exit(1))
+    const printed = printFatal(`gave up on a graceful shutdown after ${STOP_MS_MAX} ms`, {
+      code: 'MUSTER_STOP_TOO_SLOW',
+    })
+    void printed.finally(() => process.exit(1))
   }, STOP_MS_MAX)
-  started.stop().then(() => end(0), fail)
+  started.stop().then(() => flushAndExit(0), fail)
 }
 
-/** A condition that ends the process: one sentence, no stack. Anything else is a fault of ours and keeps its stack. */
+/**
+ * Exits after a fatal error. An error with a `MUSTER_` code is printed as one sentence. Any other error is a bug and is printed with its
+ * stack.
+ */
 async function fail(error: unknown): Promise<never> {
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
-  const why = code.startsWith('MUSTER_') ? { code } : { err: error }
-  // Whoever reads the log elsewhere finds there why it ends.
-  if (config.logOutput !== 'stderr') output.log.fatal(why, messageOf(error))
+  const details = code.startsWith('MUSTER_') ? { code } : { err: error }
+  // If the log does not go to standard error, record the reason there too.
+  if (config.logOutput !== 'stderr') output.log.fatal(details, messageOf(error))
   await output.flush()
-  await say(messageOf(error), why)
-  return end(1)
+  await printFatal(messageOf(error), details)
+  return flushAndExit(1)
 }
 
-/** The last sentence on standard error. The code stands behind it, so that what a line begins with stays what it was. */
-async function say(sentence: string, why: { readonly code: string } | { readonly err: unknown }): Promise<void> {
-  if (config.logFormat === 'json') process.stderr.write(await fatalJson(sentence, why))
-  else if ('code' in why) process.stderr.write(`musterd: ${printable(sentence)} (${why.code})\n`)
-  else process.stderr.write(`musterd: ${printableStack((why.err as Error | undefined)?.stack ?? sentence)}\n`)
+/** Prints the final message on standard error. The error code comes last, so that the beginning of the line stays the same as before. */
+async function printFatal(
+  message: string,
+  details: { readonly code: string } | { readonly err: unknown },
+): Promise<void> {
+  if (config.logFormat === 'json') process.stderr.write(await fatalJson(message, details))
+  else if ('code' in details) process.stderr.write(`musterd: ${printable(message)} (${details.code})\n`)
+  else process.stderr.write(`musterd: ${printableStack((details.err as Error | undefined)?.stack ?? message)}\n`)
 }
 
-async function fatalJson(sentence: string, fields: object = {}): Promise<string> {
-  return (await import('../../src/platform/log.ts')).fatalLine(sentence, fields)
+async function fatalJson(message: string, fields: object = {}): Promise<string> {
+  return (await import('../../src/platform/log.ts')).fatalLine(message, fields)
 }
 
-/** Whether JSON was asked for in words of which others could not be read. */
-function asksForJson(): boolean {
+/** Whether the arguments or variables request a JSON log. Used when the options as a whole could not be parsed. */
+function isJsonLogRequested(): boolean {
   const [, word] = /\n--?log-format[=\n](.*)/.exec(`\n${process.argv.slice(2).join('\n')}`) ?? []
-  const [own, former] = ['MUSTER', 'ETCD'].map((prefix) => process.env[`${prefix}_LOG_FORMAT`])
-  return (word ?? own ?? former) === 'json'
+  const [musterFormat, etcdFormat] = ['MUSTER', 'ETCD'].map((prefix) => process.env[`${prefix}_LOG_FORMAT`])
+  return (word ?? musterFormat ?? etcdFormat) === 'json'
 }
 
-/** Ends the process once its log is written. */
-async function end(status: 0 | 1): Promise<never> {
+/** Exits the process once the log is flushed. */
+async function flushAndExit(status: 0 | 1): Promise<never> {
   if (!(await output.flush())) (await import('../../src/platform/log.ts')).endWithoutLog()
   process.exit(status)
 }

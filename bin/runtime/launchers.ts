@@ -1,8 +1,8 @@
 /**
- * Makes the installed commands start on another Node.js without the machine's own in between.
+ * Rewrites the first two lines of the installed commands, so that they start directly on the downloaded Node.js.
  *
- * Owns: their first two lines. Node.js 20 cannot replace itself with another program, but a shell can. So the process that systemd or a
- * script started is muster itself, and gets its signals. To Node.js the second line is a string and a comment: `node FILE` still works.
+ * Node.js 20 cannot replace its process with another program, but a shell can. So the process that systemd or a script started is muster
+ * itself and receives its signals. Node.js parses the second line as a string and a comment, so `node FILE` still works.
  */
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, relative } from 'node:path'
@@ -10,8 +10,8 @@ import process from 'node:process'
 
 const FIRST_LINES = /^#!.*\n(':' \/\/;.*\n)?/
 
-/** @param node Inside the same package. The path is kept relative, so the package can be moved. */
-export function pointAt(command: string, node: string): void {
+/** @param node A Node.js binary inside the same package. The path is stored as relative, so that the package can be moved. */
+export function rewriteLauncher(command: string, node: string): void {
   // Debian's sh drops variables with a dot or a dash in their names, which `muster register` and `muster env` must pass on.
   const shell = existsSync('/bin/bash') ? '/bin/bash -p' : '/bin/sh'
   const steps = [
@@ -22,13 +22,13 @@ export function pointAt(command: string, node: string): void {
   const before = readFileSync(command, 'utf8')
   const after = before.replace(FIRST_LINES, () => `#!${shell}\n':' //; ${steps.join('; ')}\n`)
   if (after === before) return
-  // A new file: a package manager may share the old one between projects.
-  const next = `${command}.${process.pid}`
+  // Write a new file, because a package manager may share the old one between projects.
+  const tempFile = `${command}.${process.pid}`
   try {
-    writeFileSync(next, after)
-    chmodSync(next, 0o755)
-    renameSync(next, command)
+    writeFileSync(tempFile, after)
+    chmodSync(tempFile, 0o755)
+    renameSync(tempFile, command)
   } finally {
-    rmSync(next, { force: true })
+    rmSync(tempFile, { force: true })
   }
 }

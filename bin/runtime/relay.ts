@@ -1,33 +1,33 @@
 /**
- * Runs a program as a child, and stands in for it. Only needed until the commands are pointed at their runtime (`launchers.ts`),
- * or where they cannot be.
+ * Runs a program as a child process and acts as its proxy. This is needed only until the launchers are rewritten (`launchers.ts`), or where
+ * they cannot be.
  *
- * Owns: that each signal reaches the child once, that this process ends as the child did, and that the child does not outlive it.
+ * Each signal reaches the child exactly once, this process exits the way the child did, and the child does not outlive it.
  */
 import { spawn } from 'node:child_process'
 import { constants } from 'node:os'
 import process from 'node:process'
-import { startWitness } from './witness.ts'
+import { startSignalMonitor } from './signal-monitor.ts'
 
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const
 
 /** Never settles, unless the program cannot be started. */
 export function relay(program: string, args: readonly string[]): Promise<never> {
-  // systemd names this process as the one that feeds its watchdog. Without the name, the child does.
+  // systemd expects watchdog pings from the process in WATCHDOG_PID. Removing the variable lets the child send them.
   const { WATCHDOG_PID, ...others } = process.env
   const env = WATCHDOG_PID === String(process.pid) ? others : process.env
   for (const signal of FORWARDED) {
     process.on(signal, async () => {
-      // Commands take a second signal for "exit at once".
-      if (!(await witness?.alsoGot(signal))) child.kill(signal)
+      // Do not deliver a signal twice, because commands treat a second signal as "exit at once".
+      if (!(await monitor?.alsoReceived(signal))) child.kill(signal)
     })
   }
   const child = spawn(program, args, { env, stdio: 'inherit' })
-  const witness = child.pid === undefined ? undefined : startWitness(child.pid, FORWARDED)
+  const monitor = child.pid === undefined ? undefined : startSignalMonitor(child.pid, FORWARDED)
   return new Promise((_never, reject) => {
     child.on('error', reject)
     child.on('exit', (code, signal) => {
-      witness?.dismiss()
+      monitor?.stop()
       if (signal === null) process.exit(code)
       process.removeAllListeners(signal)
       process.kill(process.pid, signal)

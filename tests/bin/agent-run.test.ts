@@ -21,7 +21,13 @@ async function rig() {
       flags: metricsAddr === undefined ? words : { ...words, metricsAddr },
       settings: resolveAnnounceOptions({}),
       connection: { endpoints: [`http://127.0.0.1:${await deadPort()}`] },
-      feed: () => ({ begin, reload: undefined, resync: () => {}, end: async () => {}, release: async () => {} }),
+      createSource: () => ({
+        start: begin,
+        reload: undefined,
+        resync: () => {},
+        end: async () => {},
+        release: async () => {},
+      }),
       program: { argv: ['sh', '-c', 'echo $$ >"$0"; exec sleep 60', started], instances: [], lingerMs: 0 },
     })
   }

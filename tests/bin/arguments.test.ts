@@ -2,7 +2,7 @@
 import { Command } from 'commander'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { readArguments } from '../../bin/muster/cli/arguments.ts'
+import { parseCommandLine } from '../../bin/muster/cli/arguments.ts'
 import { addGlobalOptions, wholeNumber } from '../../bin/muster/cli/connection.ts'
 import { durationMs, integer, spanMs } from '../../bin/muster/cli/go-values.ts'
 import { addMemberCommands } from '../../bin/muster/cluster/members.ts'
@@ -25,11 +25,11 @@ function program(): Command {
 
 /** The words for commander, or what else comes of the line. */
 function read(line: string): readonly string[] | string {
-  const reading = readArguments(program(), line === '' ? [] : line.split(' '))
+  const reading = parseCommandLine(program(), line === '' ? [] : line.split(' '))
   if (reading.kind === 'run') return reading.words
   if (reading.kind === 'help') return `help ${reading.command.name()}`
   if (reading.kind === 'unknown') return `unknown ${reading.word} in ${reading.group.name()}`
-  return reading.kind === 'wrong' ? reading.problem : reading.kind
+  return reading.kind === 'usageError' ? reading.problem : reading.kind
 }
 
 describe('options', () => {
@@ -125,7 +125,7 @@ describe('arguments', () => {
           ?.action((_words, command: Command) => {
             got = command.args
           })
-        const reading = readArguments(made, ['set', '--', ...args])
+        const reading = parseCommandLine(made, ['set', '--', ...args])
         if (reading.kind !== 'run') throw new Error(reading.kind)
         await made.parseAsync([...reading.words], { from: 'user' })
         expect(got).toEqual(args)

@@ -3,9 +3,9 @@ import dns from 'node:dns/promises'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { connectionOf, otherConnectionOf } from '../../bin/muster/cli/connection.ts'
+import { connectionOf, sourceConnectionOf } from '../../bin/muster/cli/connection.ts'
 import { durationMs } from '../../bin/muster/cli/go-values.ts'
-import { adviceOn } from '../../bin/muster/cli/hints.ts'
+import { hintForError } from '../../bin/muster/cli/hints.ts'
 import { Endpoints } from '../../src/client/failover/endpoints.ts'
 import { startDns } from '../support/dns-server.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -29,7 +29,7 @@ test('endpoints: each source is asked only where those before it say nothing', a
   expect(await endpoints({ peers: 'p:1', endpoint: 'e:1' })).toBe('e:1')
   expect(await endpoints({ peers: 'p:1', endpoint: 'e:1', endpoints: 'a:1, b:2' })).toBe('a:1,b:2')
   expect(await endpoints({ endpoints: 'a:1,,b:2,' })).toBe('a:1,b:2')
-  expect((await otherConnectionOf({}, 'a:1, ')).endpoints).toEqual(['a:1'])
+  expect((await sourceConnectionOf({}, 'a:1, ')).endpoints).toEqual(['a:1'])
 })
 
 test('empty words and variables count as not given', async () => {
@@ -105,20 +105,20 @@ test.each([
   onTestFinished(() => stderr.mockRestore())
   expect(new Endpoints((await connectionOf({ endpoints: given })).endpoints, 'given').urls.join()).toBe(used)
   expect(stderr.mock.calls.flat()).toEqual(message === undefined ? [] : [message])
-  expect(new Endpoints((await otherConnectionOf({}, given)).endpoints, 'given').urls.join()).toBe(used)
+  expect(new Endpoints((await sourceConnectionOf({}, given)).endpoints, 'given').urls.join()).toBe(used)
 })
 
 test('a refused connection advises --endpoints only if no endpoint was given', async () => {
   await connectionOf({})
-  expect(adviceOn('connect: connection refused')).toContain('--endpoints')
+  expect(hintForError('connect: connection refused')).toContain('--endpoints')
   await connectionOf({ endpoints: 'h:1' })
-  expect(adviceOn('connect: connection refused')).toBeUndefined()
+  expect(hintForError('connect: connection refused')).toBeUndefined()
 })
 
 test('variables say nothing of a second cluster', async () => {
   vi.stubEnv('MUSTER_ENDPOINTS', 'http://h:1')
   vi.stubEnv('MUSTER_USERNAME', 'ann:2')
-  expect(await otherConnectionOf({}, 'a:1,b:1')).toEqual({
+  expect(await sourceConnectionOf({}, 'a:1,b:1')).toEqual({
     endpoints: ['a:1', 'b:1'],
     logger: expect.anything(),
     tls: {},

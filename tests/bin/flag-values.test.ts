@@ -1,6 +1,6 @@
 /** What holds for every flag of both commands: a duration takes a unit, and no repeated value is lost in silence. */
 import { expect, test } from 'vitest'
-import { readArguments } from '../../bin/muster/cli/arguments.ts'
+import { parseCommandLine } from '../../bin/muster/cli/arguments.ts'
 import { fullProgram } from '../../bin/muster/main.ts'
 import { parseDurationMs } from '../../src/platform/duration.ts'
 import { loadConfig } from '../../src/server/config/load.ts'
@@ -40,7 +40,7 @@ test.for([
   ['register web --tag a --tag b --attr a=1 --attr b=1', []],
   ['role grant r --path /a --path /b', []],
 ])('%s overrides %j', ([line, overridden]) => {
-  expect(readArguments(program, line.split(' '))).toMatchObject({ overridden })
+  expect(parseCommandLine(program, line.split(' '))).toMatchObject({ overridden })
 })
 
 test('musterd warns of a value that a later one replaces', () => {

@@ -1,9 +1,9 @@
 /** The tool's help, and the hints for usage errors. Nothing here needs a process or a server. */
 import type { Command } from 'commander'
 import { expect, test } from 'vitest'
-import { readArguments } from '../../bin/muster/cli/arguments.ts'
-import { overview } from '../../bin/muster/cli/overview.ts'
-import { adviceOnCommand, adviceOnFlag } from '../../bin/muster/cli/usage-hints.ts'
+import { parseCommandLine } from '../../bin/muster/cli/arguments.ts'
+import { formatOverview } from '../../bin/muster/cli/overview.ts'
+import { hintForCommand, hintForFlag } from '../../bin/muster/cli/usage-hints.ts'
 import { fullProgram } from '../../bin/muster/main.ts'
 
 const program = await fullProgram()
@@ -19,14 +19,14 @@ function helpOf(command: Command): string {
 }
 
 function adviceOn(line: string): string | undefined {
-  const reading = readArguments(program, line.split(' '))
-  if (reading.kind === 'unknown') return adviceOnCommand(reading.group, reading.word)
-  if (reading.kind !== 'wrong' || reading.flag === undefined) throw new Error(`no usage error: ${line}`)
-  return adviceOnFlag(reading.command, reading.flag)
+  const reading = parseCommandLine(program, line.split(' '))
+  if (reading.kind === 'unknown') return hintForCommand(reading.group, reading.word)
+  if (reading.kind !== 'usageError' || reading.flag === undefined) throw new Error(`no usage error: ${line}`)
+  return hintForFlag(reading.command, reading.flag)
 }
 
 test('the overview describes a few commands first, and then names every command once, in small groups', () => {
-  const [, , first = '', all = ''] = overview(program).split('\n\n')
+  const [, , first = '', all = ''] = formatOverview(program).split('\n\n')
   const described = [...first.matchAll(/^ {2}(\S+) +\S/gm)].map(([, name]) => name)
   expect(described).toEqual(['set', 'get', 'ls', 'run', 'discover', 'apply', 'status', 'console', 'init'])
   const groups = [...all.matchAll(/\S {2,}(.+)/g)].map(([, names = '']) => names.split(', '))
@@ -40,7 +40,7 @@ test('the overview describes a few commands first, and then names every command 
 test('help uses the words of the trade, and explains every flag', () => {
   const odd =
     /\bauthorit|users (are )?on\b|\bwords\b|\b(un)?well\b|patience|processor|is whole|\bplace\b|those who sign/i
-  expect(overview(program)).not.toMatch(odd)
+  expect(formatOverview(program)).not.toMatch(odd)
   for (const command of everyCommand(program)) {
     expect(helpOf(command).replace(/\s+/g, ' '), command.name()).not.toMatch(odd)
     expect(command.options.filter(({ hidden, description }) => !hidden && description === '')).toEqual([])
@@ -49,7 +49,7 @@ test('help uses the words of the trade, and explains every flag', () => {
 
 test.each(['import', 'export'])('%s still takes --patience, the earlier name of --retry-timeout', (name) => {
   for (const flag of ['--patience', '--retry-timeout']) {
-    expect(readArguments(program, [name, flag, '1'])).toEqual({
+    expect(parseCommandLine(program, [name, flag, '1'])).toEqual({
       kind: 'run',
       overridden: [],
       words: [name, `${flag}=1`, '--'],

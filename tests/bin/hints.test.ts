@@ -3,7 +3,7 @@
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { adviceOn } from '../../bin/muster/cli/hints.ts'
+import { hintForError } from '../../bin/muster/cli/hints.ts'
 import { TestAuthority } from '../support/certificates.ts'
 import { type Child, NODE } from '../support/child.ts'
 import { startCluster } from '../support/cluster.ts'
@@ -109,10 +109,10 @@ test('a server that has answered before is not suspected of using TLS', async ()
   const { url } = await startOdd((request, response) => (isDying ? request.socket.destroy() : response.end('{}')))
   const client = clientOf([url], { retry: { attemptsMax: 1 } })
   const closed = `cannot reach ${url}: other side closed`
-  expect(adviceOn(closed)).toContain('https://')
+  expect(hintForError(closed)).toContain('https://')
   await client.request('GET', '/version')
   isDying = true
-  expect(adviceOn((await errorOf(client.get('/a'))).message)).toBeUndefined()
+  expect(hintForError((await errorOf(client.get('/a'))).message)).toBeUndefined()
 })
 
 test('a repeated flag adds its values, or says that it does not', async () => {

@@ -1,7 +1,7 @@
 /** What `muster import` says of a run that failed, and that no key speaks for it. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ProgressDisplay } from '../../bin/muster/cli/progress.ts'
-import { leftBehind } from '../../bin/muster/transfer/import.ts'
+import { describePartialImport } from '../../bin/muster/transfer/import.ts'
 import { newCounts } from '../../src/agents/transfer/progress.ts'
 
 test.each([
@@ -11,7 +11,7 @@ test.each([
   [{ advanced: 1, written: 1 }, /^What was copied stays\. Run .* again/],
   [{ events: 1 }, /^What was copied stays\./],
 ])('after %j', (counts, said) => {
-  expect(leftBehind({ ...newCounts(), ...counts })).toMatch(said)
+  expect(describePartialImport({ ...newCounts(), ...counts })).toMatch(said)
 })
 
 test('a name with a line feed in it makes no line of its own, such as the verdict', () => {

@@ -6,7 +6,7 @@ import { mkdir, readdir, readFile, rename, rm, symlink, writeFile } from 'node:f
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { fetchRelease } from '../../bin/runtime/fetch.ts'
-import { pointAt } from '../../bin/runtime/launchers.ts'
+import { rewriteLauncher } from '../../bin/runtime/launchers.ts'
 import { releasesFor } from '../../bin/runtime/releases.ts'
 import { NODE, ROOT } from '../support/child.ts'
 import { quoted } from '../support/commands.ts'
@@ -32,7 +32,7 @@ describe('a command that was pointed at a runtime', () => {
     const says = '[process.pid, process.env.BROUGHT, process.env["a.b-c"], ...process.argv.slice(2)]'
     await writeFile(command, `#!/usr/bin/env node\nimport 'node:fs'\nconsole.log(JSON.stringify(${says}))\n`)
     await writeFile(runtime, `#!/bin/bash\nBROUGHT=yes exec ${quoted(NODE)} "$@"\n`, { mode: 0o755 })
-    pointAt(command, runtime)
+    rewriteLauncher(command, runtime)
     return { folder, root, command, runtime }
   }
 
@@ -54,7 +54,7 @@ describe('a command that was pointed at a runtime', () => {
   test('is still JavaScript, and is not changed a second time', async () => {
     const { command, runtime } = await install()
     const once = await readFile(command, 'utf8')
-    pointAt(command, runtime)
+    rewriteLauncher(command, runtime)
     expect(await readFile(command, 'utf8')).toBe(once)
     expect(await run(NODE, command, 'x')).toEqual([null, 'kept', 'x'])
   })

@@ -1,5 +1,5 @@
 /** `node tests/support/read-input.ts KIND FILE`: reads the file as its command does, and prints "accepted" or the refusal. */
-import { encodePairs } from '../../bin/muster/etcdctl/go-url.ts'
+import { encodeParams } from '../../bin/muster/etcdctl/go-url.ts'
 import { parseAccessFile } from '../../bin/muster/users/access-file.ts'
 import { readSource } from '../../src/agents/apply/source.ts'
 import { readServices } from '../../src/agents/register/services-file.ts'
@@ -10,7 +10,7 @@ const READERS = {
   apply: (path) => readSource([path], { prefix: '/app', documents: 'all' }),
   access: (path) => JSON.stringify(parseAccessFile(readTextFile(path))),
   services: (path) => readServices(path, 30, 'host'),
-  set: (path) => encodePairs({ value: readBytes(path, 2 ** 24) }),
+  set: (path) => encodeParams({ value: readBytes(path, 2 ** 24) }),
   import: (path) => checkExport(path, () => {}),
 }
 

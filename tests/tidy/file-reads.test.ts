@@ -24,7 +24,7 @@ const ALLOWED = {
   'bin/muster/transfer/import.ts': 'streams an export from a pipe into a file',
   'bin/muster/keys/keys.ts': 'a value on standard input, which it bounds',
   'bin/muster/cli/password.ts': 'one line of standard input, which it bounds',
-  'bin/muster/config/run.ts': 'an answer on a terminal',
+  'bin/muster/config/shared.ts': 'an answer on a terminal',
   'bin/muster/cli/exit.ts': 'waits for Enter on a terminal',
 }
 

@@ -1,8 +1,8 @@
 /**
- * `muster backup`: etcdctl's command of that name copies the data of a member that runs into a directory, on which a new cluster of one can
- * be started.
+ * `muster backup`: writes a data directory from which a new single-member cluster can be started.
  *
- * Owns: meaning the same here, where the copy comes over the network. Leaves to others: the snapshot and the data directory (`src/disk/backup/`).
+ * etcdctl's command of the same name copies the files of a running member. This one downloads a snapshot over the network and restores it
+ * with `src/disk/backup/`.
  */
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -15,9 +15,9 @@ import { hasEtcdData } from '../../../src/disk/etcd/etcd-folder.ts'
 import { type ClusterIdentity, describeIdentity, isSameCluster } from '../../../src/platform/cluster-identity.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
-import { acting, command, examples } from '../etcdctl/command.ts'
+import { addCommand, etcdctlAction, examples } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
-import { connect, sentenceOf } from './snapshot-save.ts'
+import { connect, snapshotErrorMessage } from './snapshot-save.ts'
 
 interface BackupFlags {
   readonly dataDir?: string
@@ -25,9 +25,8 @@ interface BackupFlags {
   readonly local?: boolean
 }
 
-/** Adds the command. */
 export function addBackup(program: Command): void {
-  command(program, 'backup', 'back up to a data directory, as etcdctl does; prefer snapshot')
+  addCommand(program, 'backup', 'back up to a data directory, as etcdctl does; prefer snapshot')
     .option('--data-dir <DIR>', "a member's data directory; fails unless the endpoints lead to its cluster")
     .option('--wal-dir <DIR>', 'ignored')
     .option('--backup-dir <DIR>', 'the data directory to create, for a new cluster of one member')
@@ -35,52 +34,56 @@ export function addBackup(program: Command): void {
     .option('--local', 'save what the member has, without asking the leader; for when the majority is lost')
     .option('--with-v3', 'ignored')
     .addHelpText('after', examples('backup --backup-dir /backups/today', 'snapshot save backup.snap'))
-    .action(acting(backUp))
+    .action(etcdctlAction(backUp))
 }
 
-async function backUp(made: Command): Promise<void> {
-  const { dataDir = '', backupDir = '', local = false }: BackupFlags = made.opts()
-  if (backupDir === '') throw wrong('--backup-dir is missing. To save a cluster to a file: muster snapshot save FILE')
+async function backUp(cmd: Command): Promise<void> {
+  const { dataDir = '', backupDir = '', local = false }: BackupFlags = cmd.opts()
+  if (backupDir === '')
+    throw backupError('--backup-dir is missing. To save a cluster to a file: muster snapshot save FILE')
   const owner = dataDir === '' ? undefined : await requireOwner(dataDir)
   const loaded = loadConfig([`--data-dir=${backupDir}`], process.env)
-  if ('exit' in loaded) throw wrong(loaded.exit.stderr?.split('\n', 1)[0] ?? '')
+  if ('exit' in loaded) throw backupError(loaded.exit.stderr?.split('\n', 1)[0] ?? '')
   const { name, initialAdvertisePeerUrls, initialClusterToken: token } = loaded.config
-  const client = await connect(made.optsWithGlobals())
-  // Where there is room for the result there is room for this.
+  const client = await connect(cmd.optsWithGlobals())
+  // The temporary snapshot goes into the backup directory, whose disk must have space for the data anyway.
   const file = join(backupDir, '.snapshot')
   try {
     await mkdir(backupDir, { recursive: true, mode: 0o700 })
     const { signal } = new AbortController()
     const { bytes } = await client.openBackup({ signal, isLocal: local })
     const { head } = await saveTo({ file, bytes, signal, onBytes: () => {} })
-    if (owner !== undefined && !isSameCluster(owner, head)) throw new RangeError(otherCluster(dataDir, owner, head))
+    if (owner !== undefined && !isSameCluster(owner, head))
+      throw new RangeError(clusterMismatchMessage(dataDir, owner, head))
     const members = [{ name, peerUrls: initialAdvertisePeerUrls.map(({ href }) => href) }]
     await restore({ file, dataDir: backupDir, members, name, token, indexAhead: INDEX_AHEAD })
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    throw wrong(sentenceOf(error))
+    throw backupError(snapshotErrorMessage(error))
   } finally {
     await client.close()
     await rm(file, { force: true })
   }
 }
 
-/** The data come over the network, so the directory only says which cluster is meant. */
+/** Reads which cluster a data directory belongs to. The data itself is downloaded over the network. */
 async function requireOwner(dataDir: string): Promise<DataDirectoryOwner> {
   const owner = await ownerOf(dataDir)
   if (owner !== undefined) return owner
   if (hasEtcdData(dataDir))
-    throw wrong(`${dataDir} is that of an etcd: copy it while etcd is stopped, or use muster export --from-data-dir`)
-  throw wrong(
+    throw backupError(
+      `${dataDir} is that of an etcd: copy it while etcd is stopped, or use muster export --from-data-dir`,
+    )
+  throw backupError(
     `cannot tell which cluster ${dataDir} belongs to: it has no readable cluster.json. Leave out --data-dir to save the cluster at --endpoints`,
   )
 }
 
-function otherCluster(dataDir: string, owner: DataDirectoryOwner, found: ClusterIdentity): string {
+function clusterMismatchMessage(dataDir: string, owner: DataDirectoryOwner, found: ClusterIdentity): string {
   const option = commandLine(['--endpoints', owner.clientUrls.join(',') || 'URL'])
   return `${dataDir} belongs to cluster ${describeIdentity(owner)}, but the endpoints lead to ${describeIdentity(found)}. Name its member: ${option}`
 }
 
-function wrong(why: string): CommandFailed {
-  return new CommandFailed(STATUS.wrong, `Error:  ${why}`)
+function backupError(reason: string): CommandFailed {
+  return new CommandFailed(STATUS.error, `Error:  ${reason}`)
 }

@@ -1,8 +1,8 @@
 /**
- * `muster snapshot save`: once, or on a schedule for as long as it runs.
+ * `muster snapshot save`: saves one snapshot, or keeps running and saves snapshots on a schedule.
  *
- * Owns: its flags, when the next one is due, how many are kept, telling the cluster that there is one, what is printed meanwhile. Leaves to
- * others: the file (`src/disk/backup/save.ts`), pipes (`src/disk/backup/pipe.ts`).
+ * This file has the flags, the scheduler, retention and progress output, and records each snapshot in the cluster.
+ * `src/disk/backup/save.ts` writes files, and `src/disk/backup/pipe.ts` writes to pipes.
  */
 import { existsSync, statSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
@@ -22,21 +22,21 @@ import { pause } from '../../../src/platform/backoff.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
 import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
-import { EXIT, failureText, say } from '../cli/exit.ts'
+import { EXIT, formatError, printNotice } from '../cli/exit.ts'
 import { timeMs } from '../cli/go-values.ts'
 import { printLine } from '../cli/output.ts'
-import { group } from '../cli/progress.ts'
-import { bytesText } from './snapshot-text.ts'
+import { formatCount } from '../cli/progress.ts'
+import { formatBytes } from './snapshot-text.ts'
 
-/** After a failure the next attempt comes so soon, or when the next snapshot is due if that is sooner. Milliseconds. */
+/** Delay before a failed snapshot is retried, unless the next snapshot is due sooner. */
 const RETRY_MS = 60_000
-/** How long the cluster may take to note that there is a snapshot: nobody waits for it. Milliseconds. */
-const TELL_MS_MAX = 30_000
-/** How often progress is shown on a terminal, and elsewhere. Milliseconds. */
-const TERMINAL_MS = 200
-const LINES_MS = 5_000
+/** Timeout for recording a finished snapshot in the cluster. It can be long, because the snapshot is already saved. */
+const RECORD_TIMEOUT_MS = 30_000
+/** How often progress is shown on a terminal, and when standard error is not a terminal. */
+const TERMINAL_INTERVAL_MS = 200
+const LOG_INTERVAL_MS = 5_000
 
-/** What members answer when they cannot make certain that they have everything. */
+/** The error code that a member returns when it cannot confirm that its data is current. */
 const RAFT_INTERNAL = 300
 
 interface SaveFlags extends ConnectionFlags {
@@ -65,7 +65,6 @@ Examples:
   muster snapshot save - | gpg --encrypt --recipient ops >backup.snap.gpg
   muster snapshot save --connection backup.json backup.snap`
 
-/** Adds the command. */
 export function addSave(snapshot: Command): void {
   const command = snapshot
     .command('save')
@@ -92,56 +91,60 @@ function everyMs(text: string): number {
   throw new InvalidArgumentError('expected 1s to 596h')
 }
 
-async function run(place: string, flags: SaveFlags): Promise<number> {
-  const over = new AbortController()
-  const stop = (): void => over.abort(new Error('interrupted'))
+async function run(target: string, flags: SaveFlags): Promise<number> {
+  const abortController = new AbortController()
+  const stop = (): void => abortController.abort(new Error('interrupted'))
   let client: MusterClient | undefined
   try {
-    if (isStream(place)) {
-      const wrong = wrongForStream(place, flags)
-      if (wrong !== undefined) {
-        say(wrong)
+    if (isStream(target)) {
+      const usageError = streamUsageError(target, flags)
+      if (usageError !== undefined) {
+        printNotice(usageError)
         return EXIT.usageError
       }
-      // Signals end it at once: there is nothing to clean up, and a write to a pipe that nobody reads cannot be called back.
+      // No signal handlers, so a signal kills the process at once. There is nothing to clean up, and a write that is blocked on a pipe
+      // cannot be cancelled.
       client = await connect(flags)
-      await saveToStream(client, place, flags, over.signal)
+      await saveToStream(client, target, flags, abortController.signal)
       return EXIT.done
     }
     process.on('SIGINT', stop).on('SIGTERM', stop)
     client = await connect(flags)
     const isFolder =
-      flags.every !== undefined || flags.keep !== undefined || isThereFolder(place) || place.endsWith('/')
-    if (isFolder) await mkdir(place, { recursive: true, mode: 0o700 })
+      flags.every !== undefined || flags.keep !== undefined || isExistingFolder(target) || target.endsWith('/')
+    if (isFolder) await mkdir(target, { recursive: true, mode: 0o700 })
     if (flags.every !== undefined) {
-      await repeat(client, place, flags.every, flags, over.signal)
+      await saveOnSchedule(client, target, flags.every, flags, abortController.signal)
       return EXIT.done
     }
-    await saveOnce(client, isFolder ? join(place, snapshotName(Date.now())) : place, flags, over.signal)
-    if (isFolder) await tidy(place, flags)
+    await saveOnce(client, isFolder ? join(target, snapshotName(Date.now())) : target, flags, abortController.signal)
+    if (isFolder) await pruneOldSnapshots(target, flags)
     return EXIT.done
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    say(over.signal.aborted ? 'interrupted: no file was written' : sentenceOf(error))
-    return over.signal.aborted ? EXIT.interrupted : EXIT.failed
+    printNotice(abortController.signal.aborted ? 'interrupted: no file was written' : snapshotErrorMessage(error))
+    return abortController.signal.aborted ? EXIT.interrupted : EXIT.failed
   } finally {
     process.off('SIGINT', stop).off('SIGTERM', stop)
     await client?.close()
   }
 }
 
-function wrongForStream(place: string, { every, keep }: SaveFlags): string | undefined {
-  if (every !== undefined || keep !== undefined) return `--every and --keep need a folder, and ${place} is not one`
-  if (!isStandardOutput(place) || process.stdout.isTTY !== true) return undefined
+function streamUsageError(target: string, { every, keep }: SaveFlags): string | undefined {
+  if (every !== undefined || keep !== undefined) return `--every and --keep need a folder, and ${target} is not one`
+  if (!isStandardOutput(target) || process.stdout.isTTY !== true) return undefined
   return 'a snapshot is binary, and standard output is a terminal: pipe it into a program, or name a file'
 }
 
-function isThereFolder(place: string): boolean {
-  return existsSync(place) && statSync(place).isDirectory()
+function isExistingFolder(target: string): boolean {
+  return existsSync(target) && statSync(target).isDirectory()
 }
 
-/** Until the signal. A container that is started again and again does not push old snapshots out by new ones. */
-async function repeat(
+/**
+ * Saves snapshots until `signal` aborts. The schedule continues from the newest file, so a container in a restart loop does not displace
+ * old snapshots with a burst of new ones.
+ */
+async function saveOnSchedule(
   client: MusterClient,
   folder: string,
   everyMs: number,
@@ -149,49 +152,56 @@ async function repeat(
   signal: AbortSignal,
 ): Promise<void> {
   let pauseMs = Math.min(everyMs, Math.max(0, (await newestMs(folder)) + everyMs - Date.now()))
-  while (await rested(pauseMs, signal)) {
-    const beganMs = Date.now()
+  while (await sleepUnlessAborted(pauseMs, signal)) {
+    const startedMs = Date.now()
     try {
-      await saveOnce(client, join(folder, snapshotName(beganMs)), flags, signal)
-      await tidy(folder, flags)
-      pauseMs = Math.max(0, everyMs - (Date.now() - beganMs))
+      await saveOnce(client, join(folder, snapshotName(startedMs)), flags, signal)
+      await pruneOldSnapshots(folder, flags)
+      pauseMs = Math.max(0, everyMs - (Date.now() - startedMs))
     } catch (error) {
       if (signal.aborted) return
       if (!(error instanceof Error)) throw error
       pauseMs = Math.min(RETRY_MS, everyMs)
-      say(`no snapshot was saved, the next attempt is in ${Math.ceil(pauseMs / 1000)} s: ${sentenceOf(error)}`)
+      printNotice(
+        `no snapshot was saved, the next attempt is in ${Math.ceil(pauseMs / 1000)} s: ${snapshotErrorMessage(error)}`,
+      )
     }
   }
 }
 
-/** False when the signal came. */
-async function rested(ms: number, signal: AbortSignal): Promise<boolean> {
+/** Returns false if `signal` was aborted. */
+async function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<boolean> {
   await pause(ms, signal)
   return !signal.aborted
 }
 
-async function tidy(folder: string, { keep, json }: SaveFlags): Promise<void> {
+async function pruneOldSnapshots(folder: string, { keep, json }: SaveFlags): Promise<void> {
   if (keep === undefined) return
   for (const former of await keepEarlierClusters(folder)) reportFormer(former)
-  const gone = await prune(folder, keep, Date.now())
-  if (gone.length > 0 && json !== true) say(`removed ${gone.join(', ')}`)
+  const removed = await prune(folder, keep, Date.now())
+  if (removed.length > 0 && json !== true) printNotice(`removed ${removed.join(', ')}`)
 }
 
 function reportFormer(former: FormerCopy): void {
-  say(formerCopyText(former))
+  printNotice(formerCopyText(former))
 }
 
-async function saveToStream(client: MusterClient, place: string, flags: SaveFlags, signal: AbortSignal): Promise<void> {
-  // Before the member is asked: it would not wait long for a pipe to find its reader.
-  const outlet = await openStreamOutput(place)
+async function saveToStream(
+  client: MusterClient,
+  target: string,
+  flags: SaveFlags,
+  signal: AbortSignal,
+): Promise<void> {
+  // Open the pipe before requesting the snapshot. Opening blocks until the pipe has a reader, and the member would time out.
+  const outlet = await openStreamOutput(target)
   try {
-    await saveOnce(client, place, flags, signal, outlet)
+    await saveOnce(client, target, flags, signal, outlet)
   } finally {
     await outlet.close()
   }
 }
 
-/** @param outlet where the bytes go, if `file` is not to be made. */
+/** @param outlet If given, the snapshot is written to this stream and `file` is not created. */
 async function saveOnce(
   client: MusterClient,
   file: string,
@@ -200,10 +210,10 @@ async function saveOnce(
   outlet?: StreamOutput,
 ): Promise<void> {
   const { clusterId, bytes } = await client.openBackup({ signal, isLocal: flags.local === true })
-  const progress = new Progress(flags.json === true)
+  const progress = new SaveProgress(flags.json === true)
   let contents: SnapshotContents
   try {
-    const onBytes = (more: number): void => progress.add(more)
+    const onBytes = (byteCount: number): void => progress.add(byteCount)
     contents = await (outlet === undefined
       ? saveTo({ file, bytes, signal, onBytes, onFormer: reportFormer })
       : pipeSnapshot({ output: outlet, bytes, onBytes }))
@@ -215,20 +225,22 @@ async function saveOnce(
   const result =
     flags.json === true
       ? JSON.stringify({ file, ...head, ...summary, bytes: contents.bytes })
-      : `${file}: ${group(summary.keys)} keys at index ${head.index}, ${bytesText(contents.bytes)}, digest ${summary.digest}`
+      : `${file}: ${formatCount(summary.keys)} keys at index ${head.index}, ${formatBytes(contents.bytes)}, digest ${summary.digest}`
   if (isStandardOutput(file)) process.stderr.write(`${printable(result)}\n`)
   else printLine(result)
   if (flags.local === true) return
   const note: LastSnapshotRecord = { clusterId, takenAt: head.takenAt, index: head.index }
   await client
-    .set(LAST_SNAPSHOT_KEY, JSON.stringify(note), { signal, timeoutMs: TELL_MS_MAX })
+    .set(LAST_SNAPSHOT_KEY, JSON.stringify(note), { signal, timeoutMs: RECORD_TIMEOUT_MS })
     .catch((error: unknown) => {
       if (!(error instanceof Error)) throw error
-      say(`the snapshot is complete, but it could not be recorded in the cluster's metrics: ${failureText(error)}`)
+      printNotice(
+        `the snapshot is complete, but it could not be recorded in the cluster's metrics: ${formatError(error)}`,
+      )
     })
 }
 
-export function sentenceOf(error: Error): string {
+export function snapshotErrorMessage(error: Error): string {
   if (error instanceof ApiError && error.status === 404) {
     return 'this server gives no snapshots: it is an etcd. muster export writes its keys'
   }
@@ -237,18 +249,19 @@ export function sentenceOf(error: Error): string {
   if (error instanceof ApiError && error.code === RAFT_INTERNAL) {
     return `no leader answers (${error.message}); with --local a member gives what it has, which may lack the latest changes`
   }
-  return failureText(error)
+  return formatError(error)
 }
 
-/** How far it is: a line that rewrites itself on a terminal, one now and then elsewhere. */
-class Progress {
+/** Shows progress: one line that is updated in place on a terminal, otherwise a new line at intervals. */
+class SaveProgress {
   readonly #isTerminal = process.stderr.isTTY === true
   readonly #timer: NodeJS.Timeout | undefined
   #bytes = 0
   #isChecking = false
 
   constructor(isQuiet: boolean) {
-    if (!isQuiet) this.#timer = setInterval(() => this.#show(), this.#isTerminal ? TERMINAL_MS : LINES_MS)
+    if (!isQuiet)
+      this.#timer = setInterval(() => this.#render(), this.#isTerminal ? TERMINAL_INTERVAL_MS : LOG_INTERVAL_MS)
   }
 
   add(bytes: number): void {
@@ -261,13 +274,13 @@ class Progress {
     if (this.#isTerminal) process.stderr.write('\r\x1b[K')
   }
 
-  #show(): void {
-    const text = `${this.#isChecking ? 'checking' : 'saving'} ${bytesText(this.#bytes)}`
+  #render(): void {
+    const text = `${this.#isChecking ? 'checking' : 'saving'} ${formatBytes(this.#bytes)}`
     process.stderr.write(this.#isTerminal ? `\r\x1b[K${text}` : `${text}\n`)
   }
 }
 
-/** `--local` means the member that was named, and no other. */
+/** Creates the client. With `--local` it uses only the given endpoints and does not discover other members. */
 export async function connect(flags: ConnectionFlags & { readonly local?: boolean }): Promise<MusterClient> {
   return new MusterClient(await connectionOf(flags.local === true ? { ...flags, sync: false } : flags))
 }

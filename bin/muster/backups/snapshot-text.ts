@@ -1,7 +1,7 @@
-/** Sizes and ages as people say them. */
+/** Formats sizes and ages for display. */
 
-/** 1.2 MB. */
-export function bytesText(bytes: number): string {
+/** Formats a size, such as "1.2 MB". */
+export function formatBytes(bytes: number): string {
   const units = ['bytes', 'kB', 'MB', 'GB', 'TB']
   let value = bytes
   let unit = 0
@@ -9,8 +9,8 @@ export function bytesText(bytes: number): string {
   return `${unit === 0 || value >= 100 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`
 }
 
-/** 10 minutes ago. */
-export function ago(ms: number): string {
+/** Formats an age, such as "10 minutes ago". */
+export function formatAge(ms: number): string {
   if (ms < 0) return 'in the future by the clock of this machine'
   const seconds = Math.round(ms / 1000)
   if (seconds === 1) return '1 second ago'

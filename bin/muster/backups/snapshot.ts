@@ -1,8 +1,7 @@
 /**
- * `muster snapshot`: everything that a cluster holds as a file, and a new cluster from it.
+ * `muster snapshot`: saves the complete state of a cluster to a file, inspects such a file, and restores a new cluster from it.
  *
- * Owns: the flags of its commands, and what they print. Leaves to others: saving, also on a schedule (`snapshot-save.ts`), the file and
- * the data directory (`src/disk/backup/`).
+ * This file has the flags and output. Saving is in `snapshot-save.ts`. The file format and the data directory are in `src/disk/backup/`.
  */
 
 import process from 'node:process'
@@ -25,11 +24,11 @@ import { markBootstrapped, readRootToken } from '../../../src/server/config/memb
 import { OPTIONS } from '../../../src/server/config/options.ts'
 import { planRestoredAccess, type RestoredAccess } from '../../../src/server/recovery/restored-access.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
-import { runCommand, say } from '../cli/exit.ts'
+import { printNotice, runCommand } from '../cli/exit.ts'
 import { print, printLine, printNames } from '../cli/output.ts'
-import { group } from '../cli/progress.ts'
+import { formatCount } from '../cli/progress.ts'
 import { addSave } from './snapshot-save.ts'
-import { ago, bytesText } from './snapshot-text.ts'
+import { formatAge, formatBytes } from './snapshot-text.ts'
 
 const HELP = `
 A snapshot is one file with the complete state at one index: all keys (hidden ones too) with their indexes and TTLs, users,
@@ -45,7 +44,7 @@ Examples:
 
 const FILE_HELP = 'a file or a pipe; - reads standard input'
 
-/** The options of a member that say what it is called and who the others are: those of etcdctl's command, too. */
+/** The server options that identify the restored member and its peers. etcdctl's `snapshot restore` has them too. */
 const MEMBER_OPTIONS = [
   ['config-file', 'FOLDER', "the member's folder from muster init, instead of the options below"],
   ['data-dir', 'DIR', 'the data directory to create; must be empty or missing'],
@@ -55,7 +54,6 @@ const MEMBER_OPTIONS = [
   ['initial-advertise-peer-urls', 'URLS', 'peer URLs at which the other members reach this one'],
 ] as const
 
-/** Adds the commands. */
 export function addSnapshot(program: Command): void {
   const snapshot = program
     .command('snapshot')
@@ -76,7 +74,7 @@ export function addSnapshot(program: Command): void {
     .option('-r, --recursive', 'list subdirectories too')
     .option('--json', 'print each node as a line of JSON, with its value, indexes and TTL')
     .action((file: string, path: string, flags: ShowFlags) => runCommand(() => show(file, path, flags)))
-  const restoring = snapshot
+  const restoreCommand = snapshot
     .command('restore')
     .description('create the data directory for a member of a new cluster')
     .argument('<FILE>', FILE_HELP)
@@ -87,8 +85,8 @@ export function addSnapshot(program: Command): void {
       INDEX_AHEAD,
     )
     .option('--json', 'print the result as JSON')
-  for (const [name, value, help] of MEMBER_OPTIONS) restoring.option(`--${name} <${value}>`, help)
-  restoring
+  for (const [name, value, help] of MEMBER_OPTIONS) restoreCommand.option(`--${name} <${value}>`, help)
+  restoreCommand
     .addHelpText('after', RESTORE_HELP)
     .action((file: string, flags: RestoreFlags) => runCommand(() => restoreMember(file, flags)))
 }
@@ -104,20 +102,26 @@ async function status(file: string, json: boolean): Promise<void> {
   }
   const { keys, directories, withTtl, users, roles, auth, digest } = summary
   const lines = [
-    ['intact', `yes, ${bytesText(bytes)}`],
+    ['intact', `yes, ${formatBytes(bytes)}`],
     ['index', String(head.index)],
-    ['taken', takenText(head)],
+    ['taken', formatTakenAt(head)],
     ['from', `member ${head.member} of cluster ${head.clusterId}`],
-    ['keys', `${group(keys)}; directories: ${group(directories)}; with a time to live: ${group(withTtl)}`],
-    ['users', `${group(users)}; roles: ${group(roles)}; authentication is ${auth ? 'enabled' : 'disabled'}`],
+    [
+      'keys',
+      `${formatCount(keys)}; directories: ${formatCount(directories)}; with a time to live: ${formatCount(withTtl)}`,
+    ],
+    [
+      'users',
+      `${formatCount(users)}; roles: ${formatCount(roles)}; authentication is ${auth ? 'enabled' : 'disabled'}`,
+    ],
     ['needs', `muster ${needs} or newer`],
     ['digest', digest],
   ]
   for (const [name = '', text] of lines) printLine(`${name.padEnd(8)}${text}`)
 }
 
-function takenText({ takenAt }: SnapshotHeader): string {
-  return `${takenAt}, ${ago(Date.now() - Date.parse(takenAt))}`
+function formatTakenAt({ takenAt }: SnapshotHeader): string {
+  return `${takenAt}, ${formatAge(Date.now() - Date.parse(takenAt))}`
 }
 
 interface ShowFlags {
@@ -141,7 +145,7 @@ function jsonOf(
   { key, dir, value, createdIndex, modifiedIndex, deadlineMs }: SavedNode,
   { clockMs }: SnapshotHeader,
 ): string {
-  // What was left when the snapshot was taken.
+  // The TTL that remained when the snapshot was taken.
   const ttl = deadlineMs === 0 ? undefined : Math.max(0, Math.ceil((deadlineMs - clockMs) / 1000))
   return JSON.stringify({ key, dir, value, ttl, createdIndex, modifiedIndex })
 }
@@ -182,20 +186,20 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
     return access.puts
   }
   const restored = await restore({ file, dataDir, members, name, token, folder, secure, indexAhead: flags.indexAhead })
-  // If the member looks for its data elsewhere, it now refuses to start empty.
+  // Mark the member as bootstrapped. If it is later given the wrong data directory, it refuses to start empty.
   await markBootstrapped(config)
   const { tokens, notices } = access
-  for (const notice of notices) say(notice)
+  for (const notice of notices) printNotice(notice)
   const { clusterId, memberId, contents } = restored
   const { keys, digest } = summarize(contents.store)
   const { storeIndex } = contents.store
-  sayIfListedAtDefault(config.initialAdvertisePeerUrls, restored.memberId)
+  warnIfDefaultPeerUrl(config.initialAdvertisePeerUrls, restored.memberId)
   if (flags.json === true) {
     printLine(JSON.stringify({ dataDir, name, memberId, clusterId, keys, digest, index: storeIndex, tokens }))
     return
   }
   printLine(
-    `${dataDir}: ${group(keys)} keys of ${takenText(contents.head)}, for member ${name} of the new cluster ${clusterId}`,
+    `${dataDir}: ${formatCount(keys)} keys of ${formatTakenAt(contents.head)}, for member ${name} of the new cluster ${clusterId}`,
   )
   printLine(`The index goes on at ${storeIndex}; digest ${digest}`)
   if (tokens.length > 0) printLine('These tokens are valid again, even if you revoked them after the snapshot:')
@@ -204,11 +208,14 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
   if (others.length > 0) printLine(`Restore the same file for ${others.join(' and ')} too, then start them all.`)
 }
 
-/** Options of a later start do not change what the data say, and nothing fails until another machine needs this member. */
-function sayIfListedAtDefault(peerUrls: Config['initialAdvertisePeerUrls'], memberId: string): void {
+/**
+ * Warns about the default peer URL. It is stored in the data, so options at a later start do not change it, and nothing fails until another
+ * machine needs this member.
+ */
+function warnIfDefaultPeerUrl(peerUrls: Config['initialAdvertisePeerUrls'], memberId: string): void {
   const { fallback } = OPTIONS.initialAdvertisePeerUrls
   if (!peerUrls.every(({ href }) => href === fallback)) return
-  say(
+  printNotice(
     `this member is listed at the default peer URL ${fallback}, where members and proxies on other machines cannot reach it. ` +
       'If they need to, restore into an empty directory again with --initial-advertise-peer-urls http://HOST:2380, ' +
       `or start the member and run: muster member update ${memberId} http://HOST:2380`,

@@ -19,12 +19,15 @@ export function cacheOption(): Option {
   )
 }
 
-/** For commands with `--onetime`. They never catch up with the store, and their status 0 has to mean current keys. */
+/**
+ * For commands with `--onetime`. They exit without catching up with the store, so by default exit status 0 must mean that the keys were
+ * current.
+ */
 export function allowCachedOption(): Option {
   return new Option('--allow-cached', 'with --onetime, use the keys in --cache-dir if the store is unreachable')
 }
 
-/** See `StateCache`. Undefined: none is wanted. */
+/** Creates the `StateCache` for the flags. Returns undefined without `--cache-dir`. */
 export function cacheOf(
   { cacheDir, onetime, allowCached }: CacheFlags,
   kind: string,

@@ -1,11 +1,11 @@
 /**
- * The options by which commands are told which cluster to talk to, and how.
+ * The global options that select a cluster and configure the connection to it.
  *
- * Owns: their names, variables and defaults, reading the files they name. The names are etcdctl's, with those of its later
- * versions beside them, so that scripts and environments carry over. Leaves to others: which servers (endpoints), the prompt
- * (password), parsing (arguments).
+ * This file defines their names, environment variables and defaults, and reads the files that they name. It accepts the names of both
+ * etcdctl v2 and v3, so that existing scripts and environments keep working. Endpoints are resolved in `endpoints.ts`, and the password
+ * prompt is in `password.ts`.
  *
- * `MUSTER_CA_FILE`, `MUSTER_CERT_FILE` and `MUSTER_KEY_FILE` are the server's and mean something else: they are not read here.
+ * `MUSTER_CA_FILE`, `MUSTER_CERT_FILE` and `MUSTER_KEY_FILE` configure the server and are not read here.
  */
 
 import { existsSync } from 'node:fs'
@@ -18,18 +18,18 @@ import { readBytes, TextError } from '../../../src/platform/text-file.ts'
 import {
   connectionFor,
   type EndpointFlags,
-  endpointsIn,
+  firstEnv,
   isRereadable,
-  ourVariable,
-  serversOf,
-  variable,
+  musterEnv,
+  parseEndpoints,
+  resolveEndpoints,
 } from './endpoints.ts'
-import { say } from './exit.ts'
+import { printNotice } from './exit.ts'
 import { durationMs, withUnit } from './go-values.ts'
-import { noteConnection } from './hints.ts'
+import { setHintContext } from './hints.ts'
 import type { StaleFlags } from './stale.ts'
 
-/** What commander makes of the options that stand before any command: `command.optsWithGlobals()`. */
+/** The parsed global options, as returned by `command.optsWithGlobals()`. */
 export interface ConnectionFlags extends EndpointFlags, StaleFlags {
   /** `USER[:PASSWORD]`. */
   readonly username?: string
@@ -39,14 +39,14 @@ export interface ConnectionFlags extends EndpointFlags, StaleFlags {
   readonly caFile?: string
   readonly certFile?: string
   readonly keyFile?: string
-  /** Milliseconds that one request may take; 0: any. */
+  /** Timeout of one request, in milliseconds. 0 means no limit. */
   readonly timeout?: number
-  /** Milliseconds that a command of etcdctl's may take. */
+  /** Timeout of a whole etcdctl-compatible command, in milliseconds. */
   readonly totalTimeout?: number
   /** False with `--no-sync`. */
   readonly sync?: boolean
   readonly debug?: boolean
-  /** How to print: `simple`, `extended` or `json`. */
+  /** The output format: `simple`, `extended` or `json`. */
   readonly output?: string
 }
 
@@ -57,20 +57,20 @@ interface TlsFiles {
   readonly keyFile: string | undefined
 }
 
-/** PEM texts. */
+/** The contents of the PEM files. */
 interface TlsTexts {
   readonly ca?: string
   readonly cert?: string
   readonly key?: string
 }
 
-/** For commands that keep no log. */
-const STANDARD_ERROR: ClientLogger = {
+/** The client's logger for commands that have no log of their own. */
+const STDERR_LOGGER: ClientLogger = {
   debug: () => {},
-  warn: (fields, message) => say('reason' in fields ? `${message} (${fields.reason})` : message),
+  warn: (fields, message) => printNotice('reason' in fields ? `${message} (${fields.reason})` : message),
 }
 
-/** Adds the options that all commands share. They are taken before the command's name and after it. */
+/** Adds the options that all commands share. They are accepted before and after the command name. */
 export function addGlobalOptions(program: Command): Command {
   const options = [
     new Option('--connection <FILE>', 'file with endpoints, CA and token, from muster init (or MUSTER_CONNECTION)'),
@@ -103,17 +103,17 @@ export function addGlobalOptions(program: Command): Command {
 }
 
 /**
- * Options for a client of the cluster that the flags name; variables stand in for what is not given. May ask for a password.
- * @param prompted where that question is shown.
- * @throws RangeError when a file cannot be read or DNS knows no server.
+ * Builds client options from the flags, falling back to environment variables. May prompt for a password.
+ * @param promptStream Where the password prompt is written.
+ * @throws RangeError when a file cannot be read or the SRV lookup fails.
  */
 export async function connectionOf(
   flags: ConnectionFlags,
-  prompted: NodeJS.WriteStream = process.stderr,
+  promptStream: NodeJS.WriteStream = process.stderr,
 ): Promise<ClientOptions> {
-  const { endpoints, servername, findEndpoints } = await serversOf(flags)
-  const auth = tokenOf(flags, endpoints) ?? (await loginOf(flags, prompted))
-  noteConnection({ hasLogin: auth !== undefined })
+  const { endpoints, servername, findEndpoints } = await resolveEndpoints(flags)
+  const auth = tokenOf(flags, endpoints) ?? (await loginOf(flags, promptStream))
+  setHintContext({ hasLogin: auth !== undefined })
   const tls = {
     ...tlsOf(flags),
     ...(servername === undefined ? {} : { servername }),
@@ -121,63 +121,66 @@ export async function connectionOf(
   return {
     endpoints,
     tls,
-    logger: STANDARD_ERROR,
+    logger: STDERR_LOGGER,
     ...(flags.sync === false ? { syncMs: 0 } : {}),
     ...(findEndpoints === undefined ? {} : { findEndpoints }),
     ...(auth === undefined ? {} : { auth }),
-    ...(flags.timeout === undefined || flags.timeout === 0 ? {} : { timeoutMs: timerMs(flags.timeout) }),
+    ...(flags.timeout === undefined || flags.timeout === 0 ? {} : { timeoutMs: clampTimerMs(flags.timeout) }),
   }
 }
 
-/** A duration as a timer takes it: nobody waits for longer than the longest. */
-function timerMs(ms: number): number {
+/** Rounds a duration up and caps it at the longest delay that a timer supports. */
+function clampTimerMs(ms: number): number {
   return Math.min(TIMER_MS_MAX, Math.ceil(ms))
 }
 
-/** The CA of the connection file, where that counts. */
+/** Returns the CA of the connection file, unless a flag or variable overrides it. */
 export function connectionCa(flags: ConnectionFlags): ClientTls | undefined {
-  const { ca, file } = connectionFor(flags, flags.caFile, ourVariable('CACERT')) ?? {}
+  const { ca, file } = connectionFor(flags, flags.caFile, musterEnv('CACERT')) ?? {}
   return ca === undefined ? undefined : { ca, ...(file === undefined ? {} : { connectionFile: file }) }
 }
 
-/** What to show and whom to trust. @throws RangeError when a file cannot be read. */
+/** Returns the client certificate and the trusted CA. @throws RangeError when a file cannot be read. */
 export function tlsOf(flags: ConnectionFlags): ClientTls {
   const ca = connectionCa(flags)
   return { ...readTls({ ...tlsFilesOf(flags), ...(ca && { caFile: undefined }) }), ...ca }
 }
 
-/** The files that flags or variables name. */
+/** Returns the TLS files named by flags or environment variables. */
 export function tlsFilesOf(flags: ConnectionFlags): TlsFiles {
   return {
-    caFile: flags.caFile || (ourVariable('CACERT') ?? variable('ETCDCTL_CA_FILE', 'ETCDCTL_CACERT')),
-    certFile: flags.certFile || (ourVariable('CERT') ?? variable('ETCDCTL_CERT_FILE', 'ETCDCTL_CERT')),
-    keyFile: flags.keyFile || (ourVariable('KEY') ?? variable('ETCDCTL_KEY_FILE', 'ETCDCTL_KEY')),
+    caFile: flags.caFile || (musterEnv('CACERT') ?? firstEnv('ETCDCTL_CA_FILE', 'ETCDCTL_CACERT')),
+    certFile: flags.certFile || (musterEnv('CERT') ?? firstEnv('ETCDCTL_CERT_FILE', 'ETCDCTL_CERT')),
+    keyFile: flags.keyFile || (musterEnv('KEY') ?? firstEnv('ETCDCTL_KEY_FILE', 'ETCDCTL_KEY')),
   }
 }
 
-/** The same for a second cluster, of which variables say nothing. @throws RangeError when a file cannot be read. */
-export async function otherConnectionOf(flags: OtherClusterFlags, endpoints: string): Promise<ClientOptions> {
+/**
+ * Builds client options for the source cluster of an import. Environment variables do not apply to it. @throws RangeError when a file
+ * cannot be read.
+ */
+export async function sourceConnectionOf(flags: SourceClusterFlags, endpoints: string): Promise<ClientOptions> {
   const auth = flags.fromUsername === undefined ? undefined : await withPassword(flags.fromUsername, process.stderr)
   const tls = readTls({ caFile: flags.fromCaFile, certFile: flags.fromCertFile, keyFile: flags.fromKeyFile })
   return {
-    endpoints: endpointsIn(endpoints),
+    endpoints: parseEndpoints(endpoints),
     tls,
-    logger: STANDARD_ERROR,
+    logger: STDERR_LOGGER,
     syncMs: 0,
     ...(auth === undefined ? {} : { auth }),
   }
 }
 
-/** The flags for a second cluster. */
-export interface OtherClusterFlags {
+/** The flags for the source cluster of an import. */
+export interface SourceClusterFlags {
   readonly fromUsername?: string
   readonly fromCaFile?: string
   readonly fromCertFile?: string
   readonly fromKeyFile?: string
 }
 
-/** Adds the options for users and TLS of a second cluster. */
-export function addOtherOptions(command: Command): Command {
+/** Adds the login and TLS options for the source cluster of an import. */
+export function addSourceOptions(command: Command): Command {
   return command
     .option('--from-username <USER[:PASSWORD]>', 'log in to the source as this user')
     .option('--from-ca-file <FILE>', 'CA certificate that verifies the source (PEM)')
@@ -185,7 +188,7 @@ export function addOtherOptions(command: Command): Command {
     .option('--from-key-file <FILE>', 'private key of that certificate (PEM)')
 }
 
-/** A value of an option that is a whole number of at least `min`. For commander. */
+/** Returns a commander parser for an integer from `min` to `max`. */
 export function wholeNumber(min: number, max: number): (text: string) => number {
   return (text) => {
     const number = Number(text)
@@ -194,83 +197,84 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   }
 }
 
-/** For an option whose absence means something else, so that an unset variable of a script is no silent default. For commander. */
+/** A commander parser that rejects an empty value, so that an unset variable in a script does not silently select the default. */
 export function notEmpty(text: string): string {
   if (text === '') throw new InvalidArgumentError('it is empty')
   return text
 }
 
-/** A duration such as `30` or `2m`, as whole seconds. For commander. */
+/** Returns a commander parser that converts a duration such as `30` or `2m` to whole seconds. */
 export function wholeSeconds(min: number, max: number): (text: string) => number {
   return withUnit(wholeNumber(min, max))
 }
 
-/** A key's path that is clean. For commander. */
+/** A commander parser for an absolute key path without empty, `.` or `..` segments. */
 export function keyPath(text: string): string {
   const path = text === '/' ? text : text.replace(/\/+$/, '')
   if (path.startsWith('/') && !/\/\/|\/\.\.?(\/|$)/.test(path)) return path
   throw new InvalidArgumentError('Expected a path that begins with "/" and has no empty, "." or ".." names.')
 }
 
-/** Undefined: no token is given, or a user comes before it. */
+/** Returns token credentials, or undefined if there is no token or a username takes precedence. */
 function tokenOf(flags: ConnectionFlags, endpoints: readonly string[]): ClientOptions['auth'] {
-  const inFile = (tokenFile: string) => (isRereadable(tokenFile) ? { tokenFile } : { token: readToken(tokenFile) })
+  const authFromFile = (tokenFile: string) =>
+    isRereadable(tokenFile) ? { tokenFile } : { token: readToken(tokenFile) }
   const hasUser = Boolean(flags.username || flags.user || flags.passwordFile)
   if (hasUser && flags.tokenFile) throw new RangeError('give --token-file or a user, not both')
   if (hasUser) return undefined
-  if (flags.tokenFile) return inFile(flags.tokenFile)
-  const [tokenFile, token] = [ourVariable('TOKEN_FILE'), ourVariable('TOKEN')]
-  const named = connectionFor(flags, false, tokenFile ?? token ?? ourVariable('USERNAME'))
-  if (named?.token === undefined)
-    return tokenFile === undefined ? (token === undefined ? undefined : { token }) : inFile(tokenFile)
+  if (flags.tokenFile) return authFromFile(flags.tokenFile)
+  const [tokenFile, token] = [musterEnv('TOKEN_FILE'), musterEnv('TOKEN')]
+  const connection = connectionFor(flags, false, tokenFile ?? token ?? musterEnv('USERNAME'))
+  if (connection?.token === undefined)
+    return tokenFile === undefined ? (token === undefined ? undefined : { token }) : authFromFile(tokenFile)
   const isSecure = (url: string): boolean => /^https:/i.test(url)
-  if (named.endpoints.every(isSecure) && !endpoints.every(isSecure)) {
+  if (connection.endpoints.every(isSecure) && !endpoints.every(isSecure)) {
     throw new RangeError(
       "these endpoints would get the token of the connection file without TLS: use https, or --connection ''",
     )
   }
-  return named.file === undefined ? { token: named.token } : { connectionFile: named.file }
+  return connection.file === undefined ? { token: connection.token } : { connectionFile: connection.file }
 }
 
-/** Undefined: nobody logs in. */
-async function loginOf(flags: ConnectionFlags, prompted: NodeJS.WriteStream): Promise<ClientOptions['auth']> {
-  const given = flags.username || flags.user || (ourVariable('USERNAME') ?? variable('ETCDCTL_USERNAME'))
-  const passwordFile = flags.passwordFile || (given?.includes(':') ? undefined : ourVariable('PASSWORD_FILE'))
+/** Returns username and password credentials, or undefined if no user is given. */
+async function loginOf(flags: ConnectionFlags, promptStream: NodeJS.WriteStream): Promise<ClientOptions['auth']> {
+  const given = flags.username || flags.user || (musterEnv('USERNAME') ?? firstEnv('ETCDCTL_USERNAME'))
+  const passwordFile = flags.passwordFile || (given?.includes(':') ? undefined : musterEnv('PASSWORD_FILE'))
   if (passwordFile !== undefined) {
-    const username = given ?? variable('ETCDCTL_USER')
+    const username = given ?? firstEnv('ETCDCTL_USER')
     if (username === undefined || username.includes(':'))
       throw new RangeError('--password-file needs --username with a name and no password')
     return isRereadable(passwordFile) ? { username, passwordFile } : { username, password: readPassword(passwordFile) }
   }
-  if (given !== undefined) return withPassword(given, prompted)
-  // The later etcdctl has the password in a variable of its own.
-  const user = variable('ETCDCTL_USER')
-  const password = variable('ETCDCTL_PASSWORD')
+  if (given !== undefined) return withPassword(given, promptStream)
+  // etcdctl v3 takes the password from a separate variable.
+  const user = firstEnv('ETCDCTL_USER')
+  const password = firstEnv('ETCDCTL_PASSWORD')
   if (user === undefined) return undefined
-  return password === undefined || user.includes(':') ? withPassword(user, prompted) : `${user}:${password}`
+  return password === undefined || user.includes(':') ? withPassword(user, promptStream) : `${user}:${password}`
 }
 
-async function withPassword(user: string, prompted: NodeJS.WriteStream): Promise<string> {
+async function withPassword(user: string, promptStream: NodeJS.WriteStream): Promise<string> {
   if (user.includes(':')) return user
-  const { askPassword } = await import('./password.ts')
-  return `${user}:${await askPassword('Password: ', prompted)}`
+  const { promptPassword } = await import('./password.ts')
+  return `${user}:${await promptPassword('Password: ', promptStream)}`
 }
 
 function readTls({ caFile, certFile, keyFile }: TlsFiles): ClientTls {
   if ((certFile === undefined) !== (keyFile === undefined)) {
-    // A file in another form is named first: whoever has one may have both in it.
-    const lone = certFile ?? keyFile
-    if (lone !== undefined && existsSync(lone)) readPem('cert', lone)
+    // Report a file that is not PEM first, because such a file may hold both the certificate and the key.
+    const onlyFile = certFile ?? keyFile
+    if (onlyFile !== undefined && existsSync(onlyFile)) readPem('cert', onlyFile)
     throw new RangeError(`a certificate and its key belong together [key: ${keyFile ?? ''}, cert: ${certFile ?? ''}]`)
   }
   const texts = { ...readPem('ca', caFile), ...readPem('cert', certFile), ...readPem('key', keyFile) }
-  checkPair(texts)
+  checkKeyPair(texts)
   const files = Object.entries({ caFile, certFile, keyFile }).filter(([, file]) => isRereadable(file))
   return { ...texts, ...Object.fromEntries(files) }
 }
 
-/** Whatever else is wrong with them is told when a connection is made. @throws RangeError, in etcdctl's wording. */
-function checkPair({ cert, key }: TlsTexts): void {
+/** Checks that the key matches the certificate. Other problems are reported on connecting. @throws RangeError, in etcdctl's wording. */
+function checkKeyPair({ cert, key }: TlsTexts): void {
   if (cert === undefined || key === undefined) return
   try {
     process.getBuiltinModule('node:tls').createSecureContext({ cert, key })

@@ -1,27 +1,27 @@
 /**
- * Runs the command that a command line asks for, or reports why there is none.
+ * Runs the command that a command line names, or prints the help, the version or a usage error.
  *
- * Owns: help, version, and the exit statuses and messages of usage errors, which are etcdctl's for its commands. Leaves to
- * others: parsing (arguments), hints (usage-hints), the commands.
+ * For etcdctl's commands, usage errors have etcdctl's messages and exit statuses. Parsing is in `arguments.ts`, and the hints are in
+ * `usage-hints.ts`.
  */
 import process from 'node:process'
 import type { Command } from 'commander'
 import { printable } from '../../../src/platform/printable.ts'
-import { readArguments } from './arguments.ts'
+import { parseCommandLine } from './arguments.ts'
 import { hint } from './hints.ts'
 
 /** Exit statuses of usage errors. */
 const USAGE_ERROR = 2
 const USAGE_ERROR_ETCDCTL = 1
 const NO_SUCH_COMMAND = 3
-/** As the shell shows a program that SIGPIPE ended. */
-const READER_GONE = 141
+/** The exit status that a shell reports for a program killed by SIGPIPE. */
+const BROKEN_PIPE = 141
 
-const LIKE_ETCDCTL = new WeakSet<Command>()
+const ETCDCTL_COMMANDS = new WeakSet<Command>()
 
 /** Marks a command whose usage errors are reported as etcdctl reports them. Returns it. */
-export function likeEtcdctl(command: Command): Command {
-  LIKE_ETCDCTL.add(command)
+export function markEtcdctlCompatible(command: Command): Command {
+  ETCDCTL_COMMANDS.add(command)
   return command
 }
 
@@ -38,36 +38,36 @@ export async function withAllCommands(program: Command, files: readonly CommandF
 }
 
 /**
- * Runs what the arguments ask for. Resolves when the command is over; the exit status is set.
- * @param makeProgram A program without commands.
+ * Runs the command in `argv`. Resolves when the command has finished and the exit status is set.
+ * @param makeProgram Creates a program without commands.
  */
 export async function dispatch(
   makeProgram: () => Command,
   files: readonly CommandFile[],
   argv: readonly string[],
 ): Promise<void> {
-  // Whoever reads a part of the output and goes, as `head` does, ends this.
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? READER_GONE : 1))
+  // Exit when the reader closes the pipe early, as `head` does.
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? BROKEN_PIPE : 1))
   let program = makeProgram()
-  // The first such word: later ones may belong to a program, as in `muster run shop -- env ./shop`.
-  const [asked] = argv.flatMap((word) => files.filter(({ commands }) => commands.includes(word)))
-  await asked?.add(program)
-  let reading = readArguments(program, argv)
-  const isAboutAll = (reading.kind === 'help' || reading.kind === 'wrong') && reading.command === program
-  if (isAboutAll || reading.kind === 'unknown') {
-    // Help lists every command; and an option's value may be a command's name too.
+  // Use the first word that is a command name. Later ones may belong to a child program, as in `muster run shop -- env ./shop`.
+  const [commandFile] = argv.flatMap((word) => files.filter(({ commands }) => commands.includes(word)))
+  await commandFile?.add(program)
+  let parsed = parseCommandLine(program, argv)
+  const needsAllCommands = (parsed.kind === 'help' || parsed.kind === 'usageError') && parsed.command === program
+  if (needsAllCommands || parsed.kind === 'unknown') {
+    // The help lists every command. The guess above may also be wrong, because an option's value can equal a command name.
     program = await withAllCommands(makeProgram(), files)
-    reading = readArguments(program, argv)
+    parsed = parseCommandLine(program, argv)
   }
-  switch (reading.kind) {
+  switch (parsed.kind) {
     case 'run':
-      // No error: scripts override a flag of their wrapper this way.
-      for (const name of reading.overridden) hint(`--${name} was given more than once: only its last value counts`)
-      pointToHelp(program)
-      await program.parseAsync([...reading.words], { from: 'user' })
+      // This is not an error, because scripts override a flag of their wrapper this way.
+      for (const name of parsed.overridden) hint(`--${name} was given more than once: only its last value counts`)
+      addHelpPointers(program)
+      await program.parseAsync([...parsed.words], { from: 'user' })
       return
     case 'help':
-      await printHelp(reading.command)
+      await printHelp(parsed.command)
       return
     case 'version': {
       const { packageVersion } = await import('../../../src/platform/package-version.ts')
@@ -75,20 +75,19 @@ export async function dispatch(
       return
     }
     case 'unknown':
-      process.stderr.write(`No help topic for '${printable(reading.word)}'\n`)
-      hint((await import('./usage-hints.ts')).adviceOnCommand(reading.group, reading.word))
+      process.stderr.write(`No help topic for '${printable(parsed.word)}'\n`)
+      hint((await import('./usage-hints.ts')).hintForCommand(parsed.group, parsed.word))
       process.exitCode = NO_SUCH_COMMAND
       return
-    case 'wrong':
-      await reportUsageError(program, reading.command, printable(reading.problem))
-      if (reading.flag !== undefined)
-        hint((await import('./usage-hints.ts')).adviceOnFlag(reading.command, reading.flag))
+    case 'usageError':
+      await reportUsageError(program, parsed.command, printable(parsed.problem))
+      if (parsed.flag !== undefined) hint((await import('./usage-hints.ts')).hintForFlag(parsed.command, parsed.flag))
   }
 }
 
 async function reportUsageError(program: Command, command: Command, problem: string): Promise<void> {
-  if (command === program || LIKE_ETCDCTL.has(command)) {
-    // On both outputs, as scripts that keep only one of them know it.
+  if (command === program || ETCDCTL_COMMANDS.has(command)) {
+    // Print to both standard output and standard error, as etcdctl does, because a script may capture only one of them.
     process.stdout.write(`Incorrect Usage${command === program ? '.' : ':'} ${problem}\n\n`)
     await printHelp(command)
     process.stderr.write(`${problem}\n`)
@@ -101,17 +100,17 @@ async function reportUsageError(program: Command, command: Command, problem: str
 
 async function printHelp(command: Command): Promise<void> {
   if (command.parent === null) {
-    process.stdout.write((await import('./overview.ts')).overview(command))
+    process.stdout.write((await import('./overview.ts')).formatOverview(command))
     return
   }
   command.outputHelp()
   process.stdout.write('\nOptions of every command, such as --endpoints and --username: muster --help\n')
 }
 
-/** Makes the usage errors that commander finds itself end as ours do. */
-function pointToHelp(command: Command): void {
+/** Appends the "Run … --help" line to usage errors that commander detects itself. */
+function addHelpPointers(command: Command): void {
   command.showHelpAfterError(helpPointer(command))
-  for (const below of command.commands) pointToHelp(below)
+  for (const subcommand of command.commands) addHelpPointers(subcommand)
 }
 
 function helpPointer(command: Command): string {

@@ -1,8 +1,8 @@
 /**
- * Which servers a command talks to: from its flags, from variables, from DNS.
+ * Resolves the endpoints of a command from flags, environment variables or DNS SRV records.
  *
- * Owns: the order in which these are asked, which is etcdctl's with ours in front; which of the URLs that members publish may be
- * asked; the forms in which etcdctl takes them. Leaves to others: the options themselves (connection), refusing what is no endpoint (the client).
+ * The precedence is etcdctl's, with muster's own settings first. This file also accepts etcdctl's endpoint syntax and filters the URLs that
+ * members advertise. The options are declared in `connection.ts`, and the client rejects invalid endpoints.
  */
 
 import { existsSync, statSync } from 'node:fs'
@@ -11,166 +11,169 @@ import { redactLogin } from '../../../src/client/failover/endpoints.ts'
 import { type ConnectionFile, readConnection } from '../../../src/client/transport/connection-file.ts'
 import { messageOf } from '../../../src/platform/coded-error.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { say } from './exit.ts'
-import { hint, noteConnection } from './hints.ts'
+import { printNotice } from './exit.ts'
+import { hint, setHintContext } from './hints.ts'
 
-/** Where etcd listens, today and as it did at first. */
+/** etcd's current client port and its legacy one. */
 const ENDPOINTS_DEFAULT = 'http://127.0.0.1:2379,http://127.0.0.1:4001'
 const ENDPOINT_VARIABLES = ['ETCDCTL_ENDPOINTS', 'ETCDCTL_ENDPOINT', 'ETCDCTL_PEERS', 'ETCD_MACHINES', 'ETCD_HOST']
-/** Secure first: whatever is insecure counts only when it is asked for. */
-const SERVICES = [
+/** TLS comes first. Plain HTTP records are used only with `--insecure-discovery`. */
+const SRV_SERVICES = [
   { name: '_etcd-client-ssl._tcp', scheme: 'https' },
   { name: '_etcd-client._tcp', scheme: 'http' },
 ] as const
 
-/** The flags that say which servers. */
+/** The flags that select the endpoints. */
 export interface EndpointFlags {
   readonly endpoints?: string
   readonly endpoint?: string
   readonly peers?: string
   readonly discoverySrv?: string
   readonly insecureDiscovery?: boolean
-  /** A connection file. Empty: none, whatever the variable says. */
+  /** A connection file. An empty string disables it, even if `MUSTER_CONNECTION` is set. */
   readonly connection?: string
-  /** No flag: where a command has found `endpoints` by flags of its own, and can do so again. */
+  /** Not a flag. A command that found `endpoints` through its own flags sets this to repeat the lookup. */
   readonly findEndpoints?: (() => Promise<readonly string[]>) | undefined
 }
 
-/** Servers, and the name that their certificates have to carry where it is not their own. */
-export interface Servers extends Pick<EndpointFlags, 'findEndpoints'> {
+/** The endpoints, and the name to expect in their certificates if it differs from their host names. */
+export interface ResolvedEndpoints extends Pick<EndpointFlags, 'findEndpoints'> {
   readonly endpoints: readonly string[]
   readonly servername: string | undefined
 }
 
-/** Whether the flags say which servers. */
-export function areServersGiven({ endpoints, endpoint, peers, discoverySrv, connection }: EndpointFlags): boolean {
+/** Whether any flag selects the endpoints. */
+export function hasEndpointFlags({ endpoints, endpoint, peers, discoverySrv, connection }: EndpointFlags): boolean {
   return Boolean(endpoints || endpoint || peers || discoverySrv || connection)
 }
 
-/** Whether a variable says it. */
-export function areServersInVariables(): boolean {
+/** Whether any environment variable selects the endpoints. */
+export function hasEndpointVariables(): boolean {
   return (
-    (ourVariable('ENDPOINTS') ?? ourVariable('CONNECTION')) !== undefined ||
-    variable('ETCDCTL_DISCOVERY_SRV', ...ENDPOINT_VARIABLES) !== undefined
+    (musterEnv('ENDPOINTS') ?? musterEnv('CONNECTION')) !== undefined ||
+    firstEnv('ETCDCTL_DISCOVERY_SRV', ...ENDPOINT_VARIABLES) !== undefined
   )
 }
 
 /** A connection file, as it was when it was first read. */
 export interface NamedConnection extends ConnectionFile {
-  /** Undefined: it cannot be read again. */
+  /** Undefined if the file cannot be read again, as with a pipe. */
   readonly file: string | undefined
 }
 
-/** A pipe can be read only once. */
+/** Caches the connection file, because a pipe can be read only once. */
 let lastRead: { readonly name: string; readonly connection: NamedConnection } | undefined
 
 /**
- * The connection file, if it is what counts for one setting. Flags come before variables, and among either the file comes last. The
- * variables of etcdctl come after all of ours.
+ * Returns the connection file if it is the source of a given setting. The precedence is: the setting's flag, `--connection`, the setting's
+ * `MUSTER_` variable, `MUSTER_CONNECTION`, etcdctl's variables.
  *
- * @param flag and `own`: whether a flag, and a variable of ours, gives that setting. @throws RangeError
+ * @param flag Truthy if a flag gives the setting.
+ * @param envValue Truthy if a `MUSTER_` variable gives the setting.
+ * @throws RangeError
  */
-export function connectionFor(flags: EndpointFlags, flag: unknown, own: unknown): NamedConnection | undefined {
-  const name = flags.connection ?? (own ? undefined : ourVariable('CONNECTION'))
+export function connectionFor(flags: EndpointFlags, flag: unknown, envValue: unknown): NamedConnection | undefined {
+  const name = flags.connection ?? (envValue ? undefined : musterEnv('CONNECTION'))
   if (flag || !name) return undefined
   if (lastRead?.name !== name)
     lastRead = { name, connection: { ...readConnection(name), file: isRereadable(name) ? name : undefined } }
   return lastRead.connection
 }
 
-/** A pipe, as from `<(command)`, is not. */
+/** Whether a file can be read more than once. A pipe, as from `<(command)`, cannot. */
 export function isRereadable(file: string | undefined): boolean {
   return file !== undefined && existsSync(file) && statSync(file).isFile()
 }
 
-/** Asks flags, variables and DNS, in this order. @throws RangeError when DNS knows no server of a domain. */
-export async function serversOf(flags: EndpointFlags): Promise<Servers> {
-  const named = connectionFor(flags, areServersGiven({ ...flags, connection: '' }), ourVariable('ENDPOINTS'))
+/** Resolves the endpoints from the connection file, DNS, flags or variables. @throws RangeError when the SRV lookup fails. */
+export async function resolveEndpoints(flags: EndpointFlags): Promise<ResolvedEndpoints> {
+  const named = connectionFor(flags, hasEndpointFlags({ ...flags, connection: '' }), musterEnv('ENDPOINTS'))
   if (named !== undefined) {
     const { endpoints, file } = named
     const findEndpoints = file === undefined ? undefined : async () => readConnection(file).endpoints
     return { endpoints, findEndpoints, servername: undefined }
   }
-  const domain = flags.discoverySrv || variable('ETCDCTL_DISCOVERY_SRV')
-  const insecure = flags.insecureDiscovery === true || variable('ETCDCTL_INSECURE_DISCOVERY') !== undefined
-  const found = domain === undefined ? [] : await discover(domain, insecure)
-  const endpoints = found.length > 0 ? found : endpointsIn(namedEndpoints(flags))
-  noteConnection({ usesDefaults: !areServersGiven(flags) && !areServersInVariables() })
-  const findEndpoints = domain === undefined ? flags.findEndpoints : () => discover(domain, insecure, false)
+  const domain = flags.discoverySrv || firstEnv('ETCDCTL_DISCOVERY_SRV')
+  const insecure = flags.insecureDiscovery === true || firstEnv('ETCDCTL_INSECURE_DISCOVERY') !== undefined
+  const found = domain === undefined ? [] : await discoverBySrv(domain, insecure)
+  const endpoints = found.length > 0 ? found : parseEndpoints(configuredEndpoints(flags))
+  setHintContext({ usesDefaults: !hasEndpointFlags(flags) && !hasEndpointVariables() })
+  const findEndpoints = domain === undefined ? flags.findEndpoints : () => discoverBySrv(domain, insecure, false)
   return { endpoints, findEndpoints, servername: insecure ? undefined : domain }
 }
 
 /**
- * The endpoints of a list in any form that etcdctl takes, as the client takes them. etcdctl goes on to the next endpoint where one is
- * unusable, so those are left out, with a message. If none is usable, all are returned, and the client says what is wrong.
+ * Converts an endpoint list in any form that etcdctl accepts to the form that the client accepts. Like etcdctl, it skips unusable
+ * endpoints, and it prints a message for each. If none is usable, all are returned, so that the client reports the problem.
  */
-export function endpointsIn(list: string): readonly string[] {
-  const all = listOf(list).map(normalized)
+export function parseEndpoints(list: string): readonly string[] {
+  const all = splitList(list).map(normalizeEndpoint)
   const isUsable = (url: string): boolean => /^(https?:\/\/)?[^/@]+(\/[^/@]+)*$/i.test(url)
   if (!all.some(isUsable)) return all
-  for (const url of all) if (!isUsable(url)) say(`skipping the endpoint ${redactLogin(url)}: expected http://HOST:PORT`)
+  for (const url of all)
+    if (!isUsable(url)) printNotice(`skipping the endpoint ${redactLogin(url)}: expected http://HOST:PORT`)
   return all.filter(isUsable)
 }
 
-/** Without what etcdctl ignores: quotes, a login, slashes at the end, a query. A missing host is this machine. */
-function normalized(endpoint: string): string {
+/** Removes the parts that etcdctl ignores: quotes, credentials, trailing slashes and a query. A missing host becomes 127.0.0.1. */
+function normalizeEndpoint(endpoint: string): string {
   const [, scheme = '', login, address = ''] = /^"?(?:(https?:\/\/)|\/\/)?([^/?#]*@)?(.*?)"?$/is.exec(endpoint) ?? []
-  // A password with a slash or a question mark in it: cutting there would make a host of the user's name.
+  // The password contains a slash or a question mark. Cutting there would turn the username into the host.
   if (/^[^/?#]*[/?#].*@/s.test(address)) return endpoint
   if (login !== undefined) hint('a login in an endpoint is ignored: use --username')
   return scheme + address.replace(/\/*([?#].*)?$/s, '').replace(/^(?=:\d+$)/, '127.0.0.1')
 }
 
-/** What stands between the commas; nothing between two of them, or behind the last, is nothing. */
-export function listOf(text: string): readonly string[] {
+/** Splits a comma-separated list and drops empty items, unless all are empty. */
+export function splitList(text: string): readonly string[] {
   const parts = text.split(',').map((part) => part.trim())
   const given = parts.filter((part) => part !== '')
   return given.length === 0 ? parts : given
 }
 
 /**
- * Which URLs that members publish may be asked: where all that were given are https, none of http, for neither credentials nor a change
- * go out in the clear because a member says so. Standard error hears once of each that is left out.
+ * Filters the URLs that members advertise. If all given endpoints are https, http URLs are skipped, so that a member cannot cause
+ * credentials or writes to be sent unencrypted. Each skipped URL is reported once on standard error.
  */
-export class PublishedUrls {
+export class AdvertisedUrlFilter {
   readonly #isSecure: boolean
-  readonly #told = new Set<string>()
+  readonly #warned = new Set<string>()
 
-  /** @param given what the user named. */
+  /** @param given The endpoints that the user specified. */
   constructor(given: readonly string[]) {
     this.#isSecure = given.every((url) => url.startsWith('https:'))
   }
 
-  mayAsk(url: string): boolean {
+  allows(url: string): boolean {
     if (!this.#isSecure || !url.startsWith('http:')) return true
-    if (!this.#told.has(url)) {
-      this.#told.add(url)
-      say(`not asking ${url}, which a member publishes: the endpoints given are https`)
+    if (!this.#warned.has(url)) {
+      this.#warned.add(url)
+      printNotice(`not asking ${url}, which a member publishes: the endpoints given are https`)
     }
     return false
   }
 }
 
-/** The value of a variable of ours, named without its prefix. Empty counts as not set. */
-export function ourVariable(name: string): string | undefined {
-  return variable(`MUSTER_${name}`)
+/** Returns the environment variable `MUSTER_<name>`. An empty value counts as unset. */
+export function musterEnv(name: string): string | undefined {
+  return firstEnv(`MUSTER_${name}`)
 }
 
-/** The value of the first of these variables that is set, likewise. */
-export function variable(...names: readonly string[]): string | undefined {
+/** Returns the first of these environment variables that is set and not empty. */
+export function firstEnv(...names: readonly string[]): string | undefined {
   return names.map((name) => process.env[name]).find((text) => text !== undefined && text !== '')
 }
 
-function namedEndpoints(flags: EndpointFlags): string {
+function configuredEndpoints(flags: EndpointFlags): string {
   const flag = flags.endpoints || flags.endpoint || flags.peers
-  const named = flag || ourVariable('ENDPOINTS')
-  return named ?? variable(...ENDPOINT_VARIABLES) ?? ENDPOINTS_DEFAULT
+  const named = flag || musterEnv('ENDPOINTS')
+  return named ?? firstEnv(...ENDPOINT_VARIABLES) ?? ENDPOINTS_DEFAULT
 }
 
-async function discover(domain: string, insecure: boolean, isFirst = true): Promise<readonly string[]> {
+async function discoverBySrv(domain: string, insecure: boolean, shouldWarn = true): Promise<readonly string[]> {
   const failures: string[] = []
   const endpoints: string[] = []
-  for (const { name, scheme } of SERVICES) {
+  for (const { name, scheme } of SRV_SERVICES) {
     try {
       const { default: dns } = await import('node:dns/promises')
       const records = await dns.resolveSrv(`${name}.${domain}`)
@@ -179,10 +182,10 @@ async function discover(domain: string, insecure: boolean, isFirst = true): Prom
       failures.push(messageOf(error))
     }
   }
-  if (failures.length === SERVICES.length) throw new RangeError(`dns lookup errors: ${failures.join(' and ')}`)
+  if (failures.length === SRV_SERVICES.length) throw new RangeError(`dns lookup errors: ${failures.join(' and ')}`)
   return endpoints.filter((endpoint) => {
     if (insecure || endpoint.startsWith('https:')) return true
-    if (isFirst) process.stderr.write(`ignoring discovered insecure endpoint "${printable(endpoint)}"\n`)
+    if (shouldWarn) process.stderr.write(`ignoring discovered insecure endpoint "${printable(endpoint)}"\n`)
     return false
   })
 }

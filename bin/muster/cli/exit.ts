@@ -1,11 +1,11 @@
 /**
- * How commands of ours end: the sentence for a failure; of transfers also exit status and signals.
+ * Prints errors and sets the exit status of muster's own commands. Also handles signals for `import` and `export`.
  */
 import process from 'node:process'
 import type { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { writeError } from '../../../src/platform/standard-error.ts'
-import { adviceOn, hint } from './hints.ts'
+import { hint, hintForError } from './hints.ts'
 import type { ProgressDisplay } from './progress.ts'
 
 /** Exit status of `muster import` and `muster export`. */
@@ -15,75 +15,80 @@ export const EXIT_HELP = `
 Exit status: 0 done and verified; 1 failed (a server is unreachable, a file is damaged); 2 usage error;
 3 source and target differ; 4 the target refused some keys; 130 interrupted.`
 
-class Interrupted extends Error {}
+class InterruptedError extends Error {}
 
 /**
- * Listens for signals: the first asks a following import to end in order, a second, or one before it follows, ends all at once.
- * SIGUSR1, or Enter on a terminal, asks for the cut-over.
+ * Installs the signal handlers of a transfer. The first SIGINT or SIGTERM makes an import that is following changes finish gracefully. A
+ * second signal, or one in another phase, aborts at once. SIGUSR1, or Enter on a terminal, requests the cut-over.
  */
-export function interruptible(
+export function handleTransferSignals(
   display: ProgressDisplay,
   cutOver: CutOver | undefined,
-  typed: boolean,
+  acceptsEnter: boolean,
 ): { readonly signal: AbortSignal; end(): void } {
-  const over = new AbortController()
+  const abortController = new AbortController()
   const stop = (): void => {
     if (cutOver !== undefined && cutOver.mode !== 'now' && display.currentPhase === 'following') {
-      display.say('ending: carrying over what has happened, then verifying')
+      display.printMessage('ending: carrying over what has happened, then verifying')
       cutOver.request('now')
-    } else over.abort(new Interrupted('interrupted'))
+    } else abortController.abort(new InterruptedError('interrupted'))
   }
-  const onceQuiet = (): void => cutOver?.request('quiet')
+  const requestCutOver = (): void => cutOver?.request('quiet')
   process.on('SIGINT', stop).on('SIGTERM', stop)
-  if (cutOver !== undefined) process.on('SIGUSR1', onceQuiet)
-  const takesEnter = typed && cutOver !== undefined && process.stdin.isTTY === true
-  if (takesEnter) process.stdin.on('data', onceQuiet)
+  if (cutOver !== undefined) process.on('SIGUSR1', requestCutOver)
+  const listensToStdin = acceptsEnter && cutOver !== undefined && process.stdin.isTTY === true
+  if (listensToStdin) process.stdin.on('data', requestCutOver)
   return {
-    signal: over.signal,
+    signal: abortController.signal,
     end: () => {
-      process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGUSR1', onceQuiet)
-      if (takesEnter) process.stdin.off('data', onceQuiet).pause()
+      process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGUSR1', requestCutOver)
+      if (listensToStdin) process.stdin.off('data', requestCutOver).pause()
     },
   }
 }
 
-/** A sentence for people, on a line of standard error. If it describes a common failure, the hint follows. */
-export function say(sentence: string): void {
-  writeError(`muster: ${printable(sentence)}\n`)
-  hint(adviceOn(sentence))
+/** Prints a message on standard error. If it describes a common failure, a hint follows. */
+export function printNotice(message: string): void {
+  writeError(`muster: ${printable(message)}\n`)
+  hint(hintForError(message))
 }
 
-/** An error for users, with the code that stays the same over releases where it has one. */
-export function failureText(error: Error): string {
+/** Formats an error for the user. Appends its code, if it has one, because codes are stable across releases. */
+export function formatError(error: Error): string {
   const code = 'code' in error && typeof error.code === 'string' ? ` (${error.code})` : ''
   return `${error.message}${code}`
 }
 
-/** Prints why it failed; the exit status. @param advice What the user can do, on a line of its own. */
-export function fail(display: ProgressDisplay, error: unknown, signal: AbortSignal, advice: string): number {
+/** Prints the error of a transfer and returns the exit status. @param advice What the user can do, printed on a separate line. */
+export function reportTransferFailure(
+  display: ProgressDisplay,
+  error: unknown,
+  signal: AbortSignal,
+  advice: string,
+): number {
   if (signal.aborted) {
-    display.say(`interrupted. ${advice}`)
+    display.printMessage(`interrupted. ${advice}`)
     return EXIT.interrupted
   }
   if (!(error instanceof Error)) throw error
   const code = 'code' in error ? error.code : undefined
-  display.say(`muster: ${failureText(error)}`)
-  hint(adviceOn(error.message))
-  // Errors that nobody expected show where they come from.
+  display.printMessage(`muster: ${formatError(error)}`)
+  hint(hintForError(error.message))
+  // Print the stack trace of an unexpected error.
   if (code === undefined && !(error instanceof RangeError))
-    for (const line of (error.stack ?? '').split('\n')) display.say(line)
-  else if (!(error instanceof RangeError)) display.say(advice)
+    for (const line of (error.stack ?? '').split('\n')) display.printMessage(line)
+  else if (!(error instanceof RangeError)) display.printMessage(advice)
   return EXIT.failed
 }
 
-/** Runs a command, which may return its exit status. A failure is printed, and gives the status 1. */
+/** Runs a command, which may return its exit status. An error is printed and sets the status to 1. */
 export async function runCommand(work: () => Promise<unknown>): Promise<void> {
   try {
     const status = await work()
     if (typeof status === 'number') process.exitCode = status
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    say(failureText(error))
+    printNotice(formatError(error))
     process.exitCode = 1
   }
 }

@@ -1,16 +1,14 @@
 /**
- * Values of options as Go's flags take them, because old command lines have them so: `1m30s`, `0x10`.
- *
- * Owns: their bounds, and the messages for other text. For commander.
+ * Commander parsers for option values in the syntax of Go's flags, such as `1m30s` and `0x10`, which existing etcdctl command lines use.
  */
 
 import { InvalidArgumentError } from 'commander'
 import { parseDurationMs } from '../../../src/platform/duration.ts'
 
-/** A timer would fire at once beyond 24 days. */
+/** One day. A timer with a delay of more than about 24 days would fire at once. */
 const SPAN_MS_MAX = 86_400_000
 
-/** Milliseconds of a duration such as `300ms`, `1.5h`, `2h45m`, `0`. @throws InvalidArgumentError on anything else, and below 0. */
+/** Parses a duration such as `300ms`, `1.5h`, `2h45m` or `0` to milliseconds. @throws InvalidArgumentError if it is invalid or negative. */
 export function durationMs(text: string): number {
   const ms = parseDurationMs(text.replace(/^[-+]/, ''))
   if (ms === undefined) throw new InvalidArgumentError('parse error')
@@ -18,19 +16,21 @@ export function durationMs(text: string): number {
   return ms
 }
 
-/** As `durationMs`, for options of ours: a number without a unit is seconds. @throws InvalidArgumentError on anything else. */
+/** Like `durationMs`, for muster's own options: a number without a unit means seconds. @throws InvalidArgumentError if it is invalid. */
 export function timeMs(text: string): number {
   return parseDurationMs(text, 's') ?? durationMs(text)
 }
 
-/** As `timeMs`, up to a day. @throws InvalidArgumentError on anything else. */
+/** Like `timeMs`, but limited to one day. @throws InvalidArgumentError if it is invalid or too long. */
 export function spanMs(text: string): number {
   const ms = timeMs(text)
   if (ms <= SPAN_MS_MAX) return ms
   throw new InvalidArgumentError('expected 0s to 24h')
 }
 
-/** A whole number: decimal, `0x…`, `0o…` or `0…`, `0b…`, with `_` between digits. @throws InvalidArgumentError on anything else. */
+/**
+ * Parses an integer: decimal, `0x…`, `0o…` or `0…`, `0b…`, with optional `_` between digits. @throws InvalidArgumentError if it is invalid.
+ */
 export function integer(text: string): number {
   const match = /^([-+]?)(0[xX]_?[\da-fA-F_]+|0[bB]_?[01_]+|0[oO]_?[0-7_]+|0[0-7_]*|[1-9][\d_]*)$/.exec(text)
   if (match === null || /__|_$/.test(text)) throw new InvalidArgumentError('parse error')
@@ -40,7 +40,7 @@ export function integer(text: string): number {
   return match[1] === '-' ? -number : number
 }
 
-/** Lets a parser of whole seconds take a unit too. A bare number means what it always did, as `010` does in Go. */
+/** Extends a parser of whole seconds to accept a unit. A bare number is passed on unchanged, so `010` keeps its Go meaning. */
 export function withUnit(parse: (text: string) => number): (text: string) => number {
   return (text) => {
     const ms = parseDurationMs(text)
@@ -48,7 +48,7 @@ export function withUnit(parse: (text: string) => number): (text: string) => num
   }
 }
 
-/** For a flag that may be repeated. */
+/** Collects the values of a flag that may be repeated. */
 export function collect(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, text]
 }

@@ -1,13 +1,14 @@
 /**
- * The log of commands that keep running, and their last words.
+ * Logging for long-running commands, including their final error message.
  *
- * Owns: that nothing they say waits for a reader, and adding the hint to a failure's `reason` or `error`. A line of its own would break a JSON log.
+ * Writing to the log never blocks on a slow reader. A hint is appended to the `reason` or `error` field, because a separate line would
+ * break a JSON log.
  */
 import process from 'node:process'
 import { createLog, endWithoutLog, fatalLine, type ProcessLog } from '../../../src/platform/log.ts'
 import { queueErrors } from '../../../src/platform/standard-error.ts'
-import { failureText, say } from './exit.ts'
-import { adviceOn } from './hints.ts'
+import { formatError, printNotice } from './exit.ts'
+import { hintForError } from './hints.ts'
 
 export type CommandLog = ProcessLog['log']
 
@@ -16,7 +17,7 @@ export interface LogFlags {
   readonly logFormat?: string
 }
 
-/** Runs all of a command. @returns its exit status, which is 1 after an error. */
+/** Runs a command with a log. @returns its exit status, which is 1 after an error. */
 export async function withLog(flags: LogFlags, run: (log: CommandLog) => Promise<number>): Promise<number> {
   const format = flags.logFormat === 'json' ? 'json' : 'pretty'
   const { log, write, flush } = createLog({
@@ -27,11 +28,11 @@ export async function withLog(flags: LogFlags, run: (log: CommandLog) => Promise
   })
   queueErrors(write)
   try {
-    return await run(log.child({}, { serializers: { reason: withAdvice, error: withAdvice } }))
+    return await run(log.child({}, { serializers: { reason: appendHint, error: appendHint } }))
   } catch (error) {
     if (!(error instanceof Error)) throw error
     if (format === 'json') write(fatalLine(error.message, 'code' in error ? { code: error.code } : {}))
-    else say(failureText(error))
+    else printNotice(formatError(error))
     return 1
   } finally {
     if (await flush()) queueErrors(undefined)
@@ -39,7 +40,7 @@ export async function withLog(flags: LogFlags, run: (log: CommandLog) => Promise
   }
 }
 
-function withAdvice(reason: unknown): unknown {
-  const advice = typeof reason === 'string' ? adviceOn(reason) : undefined
+function appendHint(reason: unknown): unknown {
+  const advice = typeof reason === 'string' ? hintForError(reason) : undefined
   return advice === undefined ? reason : `${reason}; hint: ${advice}`
 }

@@ -1,17 +1,17 @@
 /**
- * `muster --help`: the few commands that a newcomer needs, the names of all by job, and the flags that all of them take.
+ * The text of `muster --help`: the few commands that a new user needs, all commands grouped by task, and the global options.
  *
- * Owns: the groups and their order. commander's own layout would begin with the flags. Leaves to others: each command's own help.
+ * It replaces commander's layout, which would begin with the options.
  */
 import type { Command } from 'commander'
 
-type Row = readonly [term: string, text: string]
+type HelpRow = readonly [term: string, text: string]
 
-/** In the order in which a newcomer meets them. */
-const FIRST = ['set', 'get', 'ls', 'run', 'discover', 'apply', 'status', 'console', 'init']
+/** In the order in which a new user is likely to need them. */
+const STARTER_COMMANDS = ['set', 'get', 'ls', 'run', 'discover', 'apply', 'status', 'console', 'init']
 
-/** Everyday jobs first. `docs/commands.md` has the same order. A test checks that every command is listed once. */
-export const JOBS: readonly (readonly [string, readonly string[]])[] = [
+/** The most common tasks come first. `docs/commands.md` has the same order. A test checks that every command is listed once. */
+export const COMMAND_GROUPS: readonly (readonly [string, readonly string[]])[] = [
   ['Read and write keys', ['get', 'set', 'ls', 'rm', 'watch']],
   ['Find services', ['discover', 'dns', 'ambassador']],
   [
@@ -27,13 +27,13 @@ export const JOBS: readonly (readonly [string, readonly string[]])[] = [
   ['Set up the shell', ['completion']],
 ]
 
-/** The text, for a program that has all its commands. */
-export function overview(program: Command): string {
+/** Returns the help text. `program` must have all commands loaded. */
+export function formatOverview(program: Command): string {
   const described = new Map(program.commands.map((command) => [command.name(), command.description()]))
-  const first = FIRST.map((name): Row => [name, described.get(name) ?? ''])
-  const all = JOBS.map(([job, names]): Row => [job, names.join(', ')])
+  const first = STARTER_COMMANDS.map((name): HelpRow => [name, described.get(name) ?? ''])
+  const all = COMMAND_GROUPS.map(([title, names]): HelpRow => [title, names.join(', ')])
   const options = program.createHelp().visibleOptions(program)
-  const shared = options.map(({ flags, description }): Row => [flags, description])
+  const shared = options.map(({ flags, description }): HelpRow => [flags, description])
   const parts = [
     `Usage: muster ${program.usage()}`,
     program.description(),
@@ -45,7 +45,7 @@ export function overview(program: Command): string {
   return `${parts.join('\n\n')}\n`
 }
 
-function section(title: string, rows: readonly Row[]): string {
+function section(title: string, rows: readonly HelpRow[]): string {
   const width = Math.max(...rows.map(([term]) => term.length))
   return `${title}:\n${rows.map(([term, text]) => `  ${term.padEnd(width)}  ${text}`).join('\n')}`
 }

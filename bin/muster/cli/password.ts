@@ -1,7 +1,5 @@
 /**
- * Asks for a password: on a terminal without showing it, else the next line of standard input.
- *
- * Owns: the prompt, standard input while it is read, signals meanwhile. Leaves to others: what the password is for.
+ * Prompts for a password. On a terminal the input is not echoed. Otherwise the password is the next line of standard input.
  */
 
 import { Buffer } from 'node:buffer'
@@ -11,52 +9,53 @@ import process from 'node:process'
 import { createInterface } from 'node:readline'
 import { setTimeout as wait } from 'node:timers/promises'
 
-/** Bytes that are taken; more is no password but a mistake. */
+/** The longest password accepted. Longer input is assumed to be a mistake. */
 const BYTES_MAX = 64 * 1024
-/** How often a pipe that is empty is looked at again. Milliseconds. */
-const LOOK_MS = 10
+/** How often an empty pipe is polled. */
+const POLL_INTERVAL_MS = 10
 
 const LINE_END = 0x0a
-const ENDING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+const EXIT_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
-/** Lines that came together with an earlier one, for the next prompt. */
+/** Lines that were pasted together with an earlier line, kept for the next prompt. */
 const pasted: string[] = []
 
 /**
- * The password without blanks around it; empty when input ends. What follows on standard input stays there. Ctrl-C and signals end the
- * process, with 128 and the signal's number, whatever a command does about them otherwise: it has not begun.
- * @param shown where the prompt goes: standard error, where it is never taken for a value; etcdctl's commands have it in their output.
+ * Returns the trimmed password, or an empty string at the end of input. Later input stays unread. Ctrl-C or a signal exits the process with
+ * 128 plus the signal number. The command's own handlers are bypassed, because its work has not begun.
+ * @param output Where the prompt is written. Usually standard error, where it cannot be mistaken for a value. etcdctl's commands use
+ * standard output.
  */
-export async function askPassword(prompt: string, shown: NodeJS.WriteStream): Promise<string> {
+export async function promptPassword(prompt: string, output: NodeJS.WriteStream): Promise<string> {
   const { stdin } = process
   const isTerminal = stdin.isTTY === true
   const restore = (): void => {
     if (isTerminal) stdin.setRawMode(false)
-    shown.write('\n')
+    output.write('\n')
   }
-  const end = (signal: NodeJS.Signals): void => {
+  const exitOnSignal = (signal: NodeJS.Signals): void => {
     restore()
     process.exit(128 + constants.signals[signal])
   }
-  for (const signal of ENDING) process.prependListener(signal, end)
+  for (const signal of EXIT_SIGNALS) process.prependListener(signal, exitOnSignal)
   if (isTerminal) stdin.setRawMode(true)
-  shown.write(prompt)
+  output.write(prompt)
   try {
-    const line = isTerminal ? await typedLine(() => end('SIGINT')) : String(await pipedLine())
+    const line = isTerminal ? await readTerminalLine(() => exitOnSignal('SIGINT')) : String(await readPipedLine())
     if (Buffer.byteLength(line) > BYTES_MAX) throw new Error('a password is no longer than 64 KiB')
     return line.trim()
   } finally {
     restore()
-    for (const signal of ENDING) process.off(signal, end)
+    for (const signal of EXIT_SIGNALS) process.off(signal, exitOnSignal)
   }
 }
 
 /**
- * Byte by byte, so that what follows is there for whoever reads next: another question, a value, a command that we start.
+ * Reads one byte at a time, so that the remaining input is left for the next reader: another prompt, a value, or a child process.
  *
- * Standard input is a stream by now, and its pipe says when it is empty instead of holding everything up.
+ * `process.stdin` has been opened by now, so the pipe is non-blocking and returns EAGAIN when it is empty.
  */
-async function pipedLine(): Promise<Buffer> {
+async function readPipedLine(): Promise<Buffer> {
   const line: number[] = []
   const byte = Buffer.alloc(1)
   for (;;) {
@@ -66,17 +65,17 @@ async function pipedLine(): Promise<Buffer> {
       if (line.length > BYTES_MAX) return Buffer.from(line)
     } catch (error) {
       if (!(error instanceof Error && 'code' in error)) throw error
-      // Closed, or nothing that can be read: the same as empty.
+      // Treat closed or unreadable input as the end of input.
       if (error.code !== 'EAGAIN' && error.code !== 'EINTR') return Buffer.from(line)
-      await wait(LOOK_MS)
+      await wait(POLL_INTERVAL_MS)
     }
   }
 }
 
-/** @param interrupt Ctrl-C: the terminal sends no signal while its keys come one by one. */
-async function typedLine(interrupt: () => void): Promise<string> {
+/** @param interrupt Called on Ctrl-C, because a terminal in raw mode sends no SIGINT. */
+async function readTerminalLine(interrupt: () => void): Promise<string> {
   if (pasted.length === 0) {
-    // Without an output nothing is echoed.
+    // Without an output stream, nothing is echoed.
     using lines = createInterface({ input: process.stdin, terminal: true, historySize: 0 })
     await new Promise((done) =>
       lines

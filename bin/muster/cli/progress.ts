@@ -1,7 +1,7 @@
 /**
- * Shows how far a transfer is: a line that rewrites itself on a terminal, a line now and then elsewhere, JSON for machines.
+ * Shows the progress of a transfer: one line updated in place on a terminal, periodic lines elsewhere, or JSON.
  *
- * Owns: the wording and pace. Standard error gets what passes, standard output what is asked for (with `--json`, everything).
+ * Progress goes to standard error and the result to standard output. With `--json`, everything goes to standard output.
  */
 
 import process from 'node:process'
@@ -14,11 +14,11 @@ import type {
 import { printable, printableStack } from '../../../src/platform/printable.ts'
 import { print } from './output.ts'
 
-const TERMINAL_MS = 200
-const LINES_MS = 5_000
+const TERMINAL_INTERVAL_MS = 200
+const LOG_INTERVAL_MS = 5_000
 const BAR_CHARS = 24
-/** The same note is not printed again before so many milliseconds. */
-const NOTE_AGAIN_MS = 5_000
+/** The minimum time before the same note is printed again. */
+const NOTE_REPEAT_MS = 5_000
 
 const LABELS: Readonly<Record<TransferPhase, string>> = {
   looking: 'looking at both sides',
@@ -29,7 +29,7 @@ const LABELS: Readonly<Record<TransferPhase, string>> = {
   done: 'done',
 }
 
-/** One display for one transfer. Call `end` before the process does. */
+/** The progress display of one transfer. Call `end` before the process exits. */
 export class ProgressDisplay implements ProgressReporter {
   readonly #json: boolean
   readonly #counts: TransferCounts
@@ -47,11 +47,11 @@ export class ProgressDisplay implements ProgressReporter {
     this.#counts = counts
     this.#json = json
     this.#terminal = !json && process.stderr.isTTY === true
-    this.#timer = setInterval(() => this.#show(), this.#terminal ? TERMINAL_MS : LINES_MS)
+    this.#timer = setInterval(() => this.#render(), this.#terminal ? TERMINAL_INTERVAL_MS : LOG_INTERVAL_MS)
   }
 
-  /** How many nodes there will be, once that is known. */
-  expect(nodes: number): void {
+  /** Sets the total number of nodes, once it is known. */
+  setTotal(nodes: number): void {
     this.#total = nodes
   }
 
@@ -63,27 +63,27 @@ export class ProgressDisplay implements ProgressReporter {
     if (phase === this.#phase && phase !== 'looking') return
     this.#phase = phase
     if (this.#json) this.#emit({ event: 'phase', phase })
-    else if (this.#terminal) this.#show()
-    else this.#line(`${LABELS[phase]}${this.#total === undefined ? '' : ` ${group(this.#total)} nodes`}`)
+    else if (this.#terminal) this.#render()
+    else this.#printLine(`${LABELS[phase]}${this.#total === undefined ? '' : ` ${formatCount(this.#total)} nodes`}`)
   }
 
   note(code: NoteCode, text: string): void {
     const key = `${code} ${text}`
     const nowMs = performance.now()
-    if (nowMs - (this.#notedMs.get(key) ?? Number.NEGATIVE_INFINITY) < NOTE_AGAIN_MS) return
+    if (nowMs - (this.#notedMs.get(key) ?? Number.NEGATIVE_INFINITY) < NOTE_REPEAT_MS) return
     if (this.#notedMs.size > 1_000) this.#notedMs.clear()
     this.#notedMs.set(key, nowMs)
     if (this.#json) this.#emit({ event: 'note', code, text })
-    else this.#line(printable(text))
+    else this.#printLine(printable(text))
   }
 
-  /** A sentence of the command itself, on standard error. */
-  say(text: string): void {
+  /** Prints a message from the command itself on standard error. */
+  printMessage(text: string): void {
     if (this.#json) this.#emit({ event: 'say', text })
-    else this.#line(printableStack(text))
+    else this.#printLine(printableStack(text))
   }
 
-  /** The result: JSON with `--json`, else lines on standard output. */
+  /** Prints the result on standard output: `fields` as JSON with `--json`, otherwise `lines`. */
   result(fields: object, lines: readonly string[]): void {
     this.#clear()
     if (this.#json) this.#emit({ event: 'result', ...fields })
@@ -95,24 +95,30 @@ export class ProgressDisplay implements ProgressReporter {
     this.#clear()
   }
 
-  #show(): void {
+  #render(): void {
     const { read, written, equal, removed, events, behind, compared, left } = this.#counts
     if (this.#json) {
       this.#emit({ event: 'progress', phase: this.#phase, ...this.#counts })
       return
     }
     const done = this.#phase === 'verifying' ? compared : this.#phase === 'following' ? events : read
-    this.#measure(done)
+    this.#updateRate(done)
     const parts = [LABELS[this.#phase]]
-    if (this.#phase === 'following') parts.push(`${group(events)} changes`, `${group(behind)} behind`)
-    else if (this.#phase === 'verifying') parts.push(`${group(compared)} compared`)
-    else parts.push(this.#bar(read), `${group(read)} read`, `${group(written)} written`, `${group(equal)} equal`)
-    if (left > 0) parts.push(`${group(left)} differ, looking again`)
-    if (removed > 0) parts.push(`${group(removed)} removed`)
-    if (this.#rate > 0) parts.push(`${group(this.#rate)}/s`)
+    if (this.#phase === 'following') parts.push(`${formatCount(events)} changes`, `${formatCount(behind)} behind`)
+    else if (this.#phase === 'verifying') parts.push(`${formatCount(compared)} compared`)
+    else
+      parts.push(
+        this.#bar(read),
+        `${formatCount(read)} read`,
+        `${formatCount(written)} written`,
+        `${formatCount(equal)} equal`,
+      )
+    if (left > 0) parts.push(`${formatCount(left)} differ, looking again`)
+    if (removed > 0) parts.push(`${formatCount(removed)} removed`)
+    if (this.#rate > 0) parts.push(`${formatCount(this.#rate)}/s`)
     const text = parts.filter((part) => part !== '').join('  ')
     if (!this.#terminal) {
-      this.#line(text)
+      this.#printLine(text)
       return
     }
     process.stderr.write(`\r\x1b[K${text.slice(0, (process.stderr.columns ?? 80) - 1)}`)
@@ -121,12 +127,12 @@ export class ProgressDisplay implements ProgressReporter {
 
   #bar(read: number): string {
     if (this.#total === undefined || this.#total === 0) return ''
-    const share = Math.min(1, read / this.#total)
-    const full = Math.round(share * BAR_CHARS)
-    return `[${'#'.repeat(full)}${'.'.repeat(BAR_CHARS - full)}] ${Math.floor(share * 100)}%`
+    const fraction = Math.min(1, read / this.#total)
+    const full = Math.round(fraction * BAR_CHARS)
+    return `[${'#'.repeat(full)}${'.'.repeat(BAR_CHARS - full)}] ${Math.floor(fraction * 100)}%`
   }
 
-  #measure(done: number): void {
+  #updateRate(done: number): void {
     const nowMs = performance.now()
     if (done < this.#rateFrom) this.#rateFrom = 0
     if (nowMs - this.#rateAtMs < 1_000) return
@@ -135,7 +141,7 @@ export class ProgressDisplay implements ProgressReporter {
     this.#rateFrom = done
   }
 
-  #line(text: string): void {
+  #printLine(text: string): void {
     this.#clear()
     process.stderr.write(`${text}\n`)
   }
@@ -150,7 +156,7 @@ export class ProgressDisplay implements ProgressReporter {
   }
 }
 
-/** 1,234,567. */
-export function group(count: number): string {
+/** Formats a number with thousands separators, such as 1,234,567. */
+export function formatCount(count: number): string {
   return count.toLocaleString('en')
 }

@@ -1,7 +1,5 @@
 /**
- * Hints for usage errors: a command or flag of etcdctl v3, a typing mistake, a value in the wrong unit.
- *
- * Owns: what v3's commands and flags are called here, and what counts as a near miss. Leaves to others: printing (dispatch).
+ * Hints for usage errors: a command or flag of etcdctl v3, a typo, or a value in the wrong unit. `dispatch.ts` prints them.
  */
 
 import type { Command } from 'commander'
@@ -9,7 +7,7 @@ import editDistance from 'damerau-levenshtein'
 import type { BadFlag } from './arguments.ts'
 import { durationMs } from './go-values.ts'
 
-/** Commands of etcdctl v3 and of other stores, by their full path, and what does the same job here. */
+/** Maps commands of etcdctl v3 and other stores, by their full path, to the equivalent muster command. */
 const COMMANDS: ReadonlyMap<string, string> = new Map([
   ['put', 'set KEY VALUE'],
   ['del', 'rm KEY (with -r for a directory)'],
@@ -67,21 +65,21 @@ const FLAGS: ReadonlyMap<string, string> = new Map([
   ['cluster', 'muster status checks all members'],
 ])
 
-/** What to run instead of a command that `group` does not have. */
-export function adviceOnCommand(group: Command, name: string): string {
+/** Suggests a replacement for a command that `group` does not have. */
+export function hintForCommand(group: Command, name: string): string {
   const prefix = group.parent === null ? '' : `${group.name()} `
   const equivalent = COMMANDS.get(prefix + name)
   if (equivalent !== undefined) return `use muster ${equivalent}`
   const other = WITHOUT_EQUIVALENT.get(prefix + name)
   if (other !== undefined) return other
   const names = group.commands.map((command) => command.name())
-  const near = nearest(name, names).map((found) => `muster ${prefix}${found}`)
+  const near = closestNames(name, names).map((found) => `muster ${prefix}${found}`)
   return near.length === 0 ? `muster ${prefix}--help lists the commands` : `did you mean ${near.join(' or ')}?`
 }
 
-/** What to write instead of a flag that `command` does not have, or whose value it refuses. */
-export function adviceOnFlag(command: Command, { name, refused }: BadFlag): string | undefined {
-  if (refused !== undefined) return adviceOnValue(name, refused.option.flags, refused.value)
+/** Suggests a fix for an unknown flag of `command`, or for an invalid flag value. */
+export function hintForFlag(command: Command, { name, refused }: BadFlag): string | undefined {
+  if (refused !== undefined) return hintForValue(name, refused.option.flags, refused.value)
   const flags: string[] = []
   for (let owner: Command | null = command; owner !== null; owner = owner.parent) {
     const visible = owner.options.filter(({ hidden }) => !hidden)
@@ -93,25 +91,25 @@ export function adviceOnFlag(command: Command, { name, refused }: BadFlag): stri
   const letters = [...name].map((letter) => `-${letter}`)
   if (letters.every((letter) => flags.includes(letter)))
     return `short flags cannot be joined: write ${letters.join(' ')}`
-  const isOwn = (below: Command): boolean => below.options.some(({ long }) => long === `--${name}`)
+  const isOwn = (subcommand: Command): boolean => subcommand.options.some(({ long }) => long === `--${name}`)
   if (!FLAGS.has(name) && command.commands.some(isOwn)) return `put --${name} after the name of its command`
   const long = flags.filter((flag) => flag.startsWith('--')).map((flag) => flag.slice(2))
-  const near = name.length > 1 ? nearest(name, long).map((found) => `--${found}`) : []
+  const near = name.length > 1 ? closestNames(name, long).map((found) => `--${found}`) : []
   return FLAGS.get(name) ?? (near.length === 0 ? undefined : `did you mean ${near.join(' or ')}?`)
 }
 
-/** @param declared The flag as help shows it, with the kind of its value. */
-function adviceOnValue(name: string, declared: string, value: string): string | undefined {
+/** @param declared The flag as the help shows it, including the placeholder for its value. */
+function hintForValue(name: string, declared: string, value: string): string | undefined {
   const isNumber = /^-?[\d.]+$/.test(value)
   if (declared.includes('<SECONDS>') && !isNumber) {
-    return `--${name} takes whole seconds, bare or with a unit (s, m, h or d): --${name} ${secondsIn(value) ?? 30}`
+    return `--${name} takes whole seconds, bare or with a unit (s, m, h or d): --${name} ${parseSeconds(value) ?? 30}`
   }
-  if (!declared.includes('<DURATION>') || value.startsWith('-') || (!isNumber && secondsIn(value) !== undefined))
+  if (!declared.includes('<DURATION>') || value.startsWith('-') || (!isNumber && parseSeconds(value) !== undefined))
     return undefined
   return `--${name} takes a number with a unit (ms, s, m, h or d): --${name} ${isNumber ? value : 30}s`
 }
 
-function secondsIn(duration: string): number | undefined {
+function parseSeconds(duration: string): number | undefined {
   try {
     return Math.ceil(durationMs(duration) / 1000)
   } catch {
@@ -119,8 +117,8 @@ function secondsIn(duration: string): number | undefined {
   }
 }
 
-/** The names that are fewest typing mistakes away, or else those that begin with the text. */
-function nearest(text: string, names: readonly string[]): readonly string[] {
+/** Returns the names with the smallest edit distance from `text`. If none is close, returns the names that begin with it. */
+function closestNames(text: string, names: readonly string[]): readonly string[] {
   const typed = text.toLowerCase()
   const allowed = typed.length > 4 ? 2 : 1
   const candidates = names.filter((name) => Math.abs(name.length - typed.length) <= allowed)

@@ -1,7 +1,5 @@
 /**
- * `muster cluster-health`: asks every member whether it is healthy, as etcdctl does. `muster status` says more.
- *
- * Owns: its flags and sentences, what counts as healthy.
+ * `muster cluster-health`: checks the health of every member, with the same output as etcdctl. `muster status` gives more detail.
  */
 import process from 'node:process'
 import { setTimeout as wait } from 'node:timers/promises'
@@ -9,28 +7,27 @@ import type { Command } from 'commander'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { hint } from '../cli/hints.ts'
 import { printLine } from '../cli/output.ts'
-import { Cluster, type Member } from '../etcdctl/cluster.ts'
-import { acting, command, examples } from '../etcdctl/command.ts'
-import { reported, STATUS } from '../etcdctl/failures.ts'
+import { EtcdctlCluster, type EtcdctlMember } from '../etcdctl/cluster.ts'
+import { addCommand, etcdctlAction, examples } from '../etcdctl/command.ts'
+import { keyCommandError, STATUS } from '../etcdctl/failures.ts'
 
-const PAUSE_MS = 10_000
+const POLL_INTERVAL_MS = 10_000
 
 interface HealthFlags extends ConnectionFlags {
   readonly forever?: boolean
 }
 
-/** Adds the command. */
 export function addClusterHealth(program: Command): void {
-  command(program, 'cluster-health', 'check the health of every member, as etcdctl does')
+  addCommand(program, 'cluster-health', 'check the health of every member, as etcdctl does')
     .option('-f, --forever', 'repeat every 10 seconds, until Ctrl-C')
     .addHelpText('after', examples('cluster-health'))
-    .action(acting(run))
+    .action(etcdctlAction(run))
 }
 
-async function run(made: Command): Promise<void> {
-  const flags: HealthFlags = made.optsWithGlobals()
+async function run(cmd: Command): Promise<void> {
+  const flags: HealthFlags = cmd.optsWithGlobals()
   if (flags.forever === true) process.once('SIGINT', () => process.exit(0))
-  await using cluster = await Cluster.open(flags, false)
+  await using cluster = await EtcdctlCluster.open(flags, false)
   const members = await membersOf(cluster)
   for (;;) {
     const healthy = await countHealthy(cluster, members)
@@ -40,27 +37,27 @@ async function run(made: Command): Promise<void> {
       return
     }
     printLine('', 'next check after 10 second...', '')
-    await wait(PAUSE_MS)
+    await wait(POLL_INTERVAL_MS)
   }
 }
 
-async function membersOf(cluster: Cluster): Promise<readonly Member[]> {
+async function membersOf(cluster: EtcdctlCluster): Promise<readonly EtcdctlMember[]> {
   try {
     return await cluster.members()
   } catch (error) {
     printLine('cluster may be unhealthy: failed to list members')
-    throw reported(STATUS.refused, error)
+    throw keyCommandError(STATUS.refused, error)
   }
 }
 
-async function countHealthy(cluster: Cluster, members: readonly Member[]): Promise<number> {
+async function countHealthy(cluster: EtcdctlCluster, members: readonly EtcdctlMember[]): Promise<number> {
   let healthy = 0
   for (const { id, clientURLs } of members) {
     if (clientURLs.length === 0) {
       printLine(`member ${id} is unreachable: no available published client urls`)
       continue
     }
-    const found = await firstAnswer(cluster, id, clientURLs)
+    const found = await checkFirstReachableUrl(cluster, id, clientURLs)
     if (found === undefined) {
       printLine(`member ${id} is unreachable: [${clientURLs.join(' ')}] are all unreachable`)
       hint('a member may run, and only be unreachable from here: muster status also asks the other members about it')
@@ -71,16 +68,16 @@ async function countHealthy(cluster: Cluster, members: readonly Member[]): Promi
   return healthy
 }
 
-async function firstAnswer(
-  cluster: Cluster,
+async function checkFirstReachableUrl(
+  cluster: EtcdctlCluster,
   id: string,
   urls: readonly string[],
 ): Promise<{ readonly url: string; readonly isHealthy: boolean } | undefined> {
   for (const url of urls) {
-    if (!cluster.mayAsk(url)) continue
-    const answer = await cluster.health(url)
-    if (answer.failure === undefined) return { url, isHealthy: answer.isHealthy }
-    printLine(`failed to check the health of member ${id} on ${url}: ${answer.failure}`)
+    if (!cluster.allowsUrl(url)) continue
+    const result = await cluster.health(url)
+    if (result.failure === undefined) return { url, isHealthy: result.isHealthy }
+    printLine(`failed to check the health of member ${id} on ${url}: ${result.failure}`)
   }
   return undefined
 }

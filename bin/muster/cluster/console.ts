@@ -1,7 +1,5 @@
 /**
- * `muster console`: the web console in the browser, of a member or served from here.
- *
- * Owns: its flags, which of the two is meant, signals, exit status. Leaves to others: serving (`src/server/console-proxy/`).
+ * `muster console`: opens a member's web console in the browser, or serves the console from this process with `src/server/console-proxy/`.
  */
 
 import { spawn } from 'node:child_process'
@@ -18,8 +16,8 @@ import { messageOf } from '../../../src/platform/coded-error.ts'
 import { packageFolder } from '../../../src/platform/package-version.ts'
 import type { ConsoleCluster } from '../../../src/server/console-proxy/console-server.ts'
 import { type ConnectionFlags, tlsOf } from '../cli/connection.ts'
-import { endpointsIn, listOf, serversOf } from '../cli/endpoints.ts'
-import { failureText, runCommand, say } from '../cli/exit.ts'
+import { parseEndpoints, resolveEndpoints, splitList } from '../cli/endpoints.ts'
+import { formatError, printNotice, runCommand } from '../cli/exit.ts'
 import { print } from '../cli/output.ts'
 
 interface ConsoleFlags extends ConnectionFlags {
@@ -48,24 +46,23 @@ Examples:
 
 Exit status: 0 opened, or stopped by you; 1 no console there, or the address cannot be used; 2 usage error.`
 
-/** Adds the command. */
 export function addConsole(program: Command): void {
   program
     .command('console')
     .description('open the web console, or serve it for other clusters')
-    .option('--listen <ADDRESS>', 'serve the console at this address', addressOf)
-    .option('--cluster <NAME=URLS>', 'serve the console for this cluster; may be repeated', clustersOf)
+    .option('--listen <ADDRESS>', 'serve the console at this address', parseListenFlag)
+    .option('--cluster <NAME=URLS>', 'serve the console for this cluster; may be repeated', collectCluster)
     .option('--host-whitelist <NAMES>', "host names under which it may be opened, besides this machine's own")
     .option('--no-open', 'print the address without opening a browser')
     .addHelpText('after', HELP)
     .action(async (_options: object, self: Command) => {
       const flags = self.optsWithGlobals<ConsoleFlags>()
       const isServed = flags.listen !== undefined || flags.cluster !== undefined
-      await runCommand(() => (isServed ? serve(flags) : openMember(flags)))
+      await runCommand(() => (isServed ? serve(flags) : openMemberConsole(flags)))
     })
 }
 
-function addressOf(text: string): ListenAddress {
+function parseListenFlag(text: string): ListenAddress {
   try {
     return parseListen(text)
   } catch (error) {
@@ -73,14 +70,14 @@ function addressOf(text: string): ListenAddress {
   }
 }
 
-/** One more of them. */
-function clustersOf(text: string, before: readonly ConsoleCluster[] = []): readonly ConsoleCluster[] {
+/** Parses one `--cluster` value and appends it to the earlier ones. */
+function collectCluster(text: string, before: readonly ConsoleCluster[] = []): readonly ConsoleCluster[] {
   const [, name, urls] = /^([^=/]+)=(.+)$/s.exec(text) ?? []
   if (name === undefined || urls === undefined) throw new InvalidArgumentError('expected NAME=URL,URL')
   if (before.some((each) => each.name === name)) throw new InvalidArgumentError(`the name ${name} is already used`)
-  // Only a check: whether they need https depends on options that may come later.
-  urlsOf(endpointsIn(urls))
-  return [...before, { name, endpoints: endpointsIn(urls) }]
+  // Only validate here. Whether the URLs need https depends on options that may come later.
+  urlsOf(parseEndpoints(urls))
+  return [...before, { name, endpoints: parseEndpoints(urls) }]
 }
 
 function urlsOf(texts: readonly string[], tls?: ClientTls): readonly string[] {
@@ -96,9 +93,9 @@ function urlsOf(texts: readonly string[], tls?: ClientTls): readonly string[] {
   }
 }
 
-/** Opens the console of the first member that has one; the exit status. */
-async function openMember(flags: ConsoleFlags): Promise<number> {
-  const { endpoints } = await serversOf(flags)
+/** Opens the console of the first member that has one. Returns the exit status. */
+async function openMemberConsole(flags: ConsoleFlags): Promise<number> {
+  const { endpoints } = await resolveEndpoints(flags)
   const urls = urlsOf(endpoints, tlsOf(flags))
   await using client = new MusterClient({ endpoints: urls, syncMs: 0, tls: tlsOf(flags) })
   const failures: string[] = []
@@ -106,16 +103,16 @@ async function openMember(flags: ConsoleFlags): Promise<number> {
     try {
       const { status } = await client.request('GET', `${PATH}settings.json`, { endpoint: url })
       if (status === 200) {
-        show(`${url}${PATH}`, flags.open)
+        printAndOpen(`${url}${PATH}`, flags.open)
         return 0
       }
       failures.push(`${url} has no console: muster console --listen :8080 --endpoints ${url} serves one for it`)
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
-      failures.push(failureText(error))
+      failures.push(formatError(error))
     }
   }
-  for (const failure of failures) say(failure)
+  for (const failure of failures) printNotice(failure)
   return 1
 }
 
@@ -130,16 +127,20 @@ async function serve(flags: ConsoleFlags): Promise<number> {
     ],
     folder,
     tls: tlsOf(flags),
-    log: { debug() {}, info() {}, warn: tell, error: tell },
+    log: { debug() {}, info() {}, warn: logToStderr, error: logToStderr },
   })
-  const told = Promise.withResolvers<void>()
-  process.once('SIGINT', told.resolve).once('SIGTERM', told.resolve)
+  const stopSignal = Promise.withResolvers<void>()
+  process.once('SIGINT', stopSignal.resolve).once('SIGTERM', stopSignal.resolve)
   try {
-    const at = await server.listen(host, port, flags.hostWhitelist === undefined ? [] : listOf(flags.hostWhitelist))
-    // Everybody's address is nobody's to open.
-    const isEverywhere = at.hostname === '0.0.0.0' || at.hostname === '[::]'
-    show(`http://${isEverywhere ? 'localhost' : at.hostname}:${at.port}${PATH}`, flags.open)
-    await told.promise
+    const address = await server.listen(
+      host,
+      port,
+      flags.hostWhitelist === undefined ? [] : splitList(flags.hostWhitelist),
+    )
+    // A browser cannot open a wildcard address.
+    const isWildcard = address.hostname === '0.0.0.0' || address.hostname === '[::]'
+    printAndOpen(`http://${isWildcard ? 'localhost' : address.hostname}:${address.port}${PATH}`, flags.open)
+    await stopSignal.promise
   } finally {
     await server.close()
   }
@@ -147,29 +148,29 @@ async function serve(flags: ConsoleFlags): Promise<number> {
 }
 
 async function clusterAtEndpoints(flags: ConsoleFlags): Promise<ConsoleCluster> {
-  const urls = urlsOf((await serversOf(flags)).endpoints, tlsOf(flags))
+  const urls = urlsOf((await resolveEndpoints(flags)).endpoints, tlsOf(flags))
   return { name: new URL(urls[0] as string).hostname, endpoints: urls }
 }
 
-function tell(fields: object, message: string): void {
+function logToStderr(fields: object, message: string): void {
   const details = Object.entries(fields).map(([name, value]) => `${name}=${value}`)
-  // This proxy does not use the client, so it passes on Node.js's advice for an unknown CA.
-  say(
+  // This proxy does not use the client library, so errors contain Node.js's own advice about an unknown CA. Replace that advice.
+  printNotice(
     [message, ...details]
       .join(' ')
       .replace(/if the root CA is installed locally.*/, "give the CA's certificate with --ca-file"),
   )
 }
 
-/** Prints where it is, and opens it where there is a browser. */
-function show(url: string, isOpened: boolean): void {
+/** Prints the URL, and opens it if a browser is available. */
+function printAndOpen(url: string, shouldOpen: boolean): void {
   print(url)
   const opener = BROWSERS[process.platform]
-  // Without a screen the system's opener would look for a browser in text mode.
+  // Without a display, xdg-open would start a text-mode browser.
   const hasScreen = process.platform !== 'linux' || process.env['DISPLAY'] || process.env['WAYLAND_DISPLAY']
-  if (!isOpened || opener === undefined || !hasScreen) return
+  if (!shouldOpen || opener === undefined || !hasScreen) return
   const browser = spawn(opener, [url], { stdio: 'ignore', detached: true })
-  // The address is printed: whoever has no such program opens it by hand.
+  // Ignore a missing opener. The URL is printed, so the user can open it by hand.
   browser.on('error', () => {})
   browser.unref()
 }

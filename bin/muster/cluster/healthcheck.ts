@@ -1,7 +1,7 @@
 /**
- * `muster healthcheck`: whether the member next to it is healthy, in one line and by its status: 0 for yes, 1 for no. Or others, where
- * flags name them: a line for each, and all have to be healthy. etcdctl v3 calls it `endpoint health`, as do health checks that were
- * written for it.
+ * `muster healthcheck`: checks the local member, prints one line, and exits with 0 if it is healthy or 1 if not. If flags name other
+ * members, it prints a line for each, and all must be healthy. It is also available as `endpoint health`, the name that health checks
+ * written for etcdctl v3 use.
  */
 
 import type { RequestOptions } from 'node:https'
@@ -16,10 +16,10 @@ import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
 import { verifyingOptions } from '../../../src/platform/tls-trust.ts'
 import { ownClientUrl } from '../../../src/server/config/own-url.ts'
 import { type ConnectionFlags, connectionCa, tlsFilesOf, tlsOf } from '../cli/connection.ts'
-import { areServersGiven, areServersInVariables, ourVariable, serversOf, variable } from '../cli/endpoints.ts'
-import { adviceOn, hint } from '../cli/hints.ts'
+import { firstEnv, hasEndpointFlags, hasEndpointVariables, musterEnv, resolveEndpoints } from '../cli/endpoints.ts'
+import { hint, hintForError } from '../cli/hints.ts'
 
-/** Longer than the second that a member gives its own check. */
+/** Longer than the one second that a member allows for its own health check. */
 const HEALTH_TIMEOUT_MS = 3_000
 
 interface HealthcheckFlags extends ConnectionFlags {
@@ -45,99 +45,103 @@ export function addHealthcheck(program: Command): void {
       .description(description)
       .option('--url <URL>', 'client URL of the member')
       .addHelpText('after', HELP)
-      .action(async (_options: object, made: Command) => {
-        const flags: HealthcheckFlags = made.optsWithGlobals()
+      .action(async (_options: object, cmd: Command) => {
+        const flags: HealthcheckFlags = cmd.optsWithGlobals()
         process.exitCode = (await areHealthy(flags)) ? 0 : 1
       })
   }
 }
 
-/** Whom to ask. */
-interface Asked {
+/** The members to check. */
+interface HealthTargets {
   readonly urls: readonly string[]
-  /** It is the member of this environment. */
-  readonly isOwn: boolean
-  /** The name that certificates have to carry where it is not their own. */
+  /** The target is the member that this process's environment configures. */
+  readonly isLocalMember: boolean
+  /** The name to expect in certificates, if it differs from the host name. */
   readonly servername?: string | undefined
 }
 
 /**
- * Variables that name a cluster stand behind the one that says where the member of this environment listens: a container that has both
- * is asked about its member.
+ * The variables that configure a local member take precedence over those that name a cluster. So a container that has both checks its own
+ * member.
  */
-async function askedFor(flags: HealthcheckFlags): Promise<Asked> {
+async function resolveTargets(flags: HealthcheckFlags): Promise<HealthTargets> {
   if (flags.url !== undefined)
-    return { urls: [flags.url.includes('://') ? flags.url : `http://${flags.url}`], isOwn: false }
-  const isMember =
-    ourVariable('CONFIG_FILE') ?? ourVariable('LISTEN_CLIENT_URLS') ?? variable('ETCD_LISTEN_CLIENT_URLS')
-  if (!areServersGiven(flags) && (isMember !== undefined || !areServersInVariables())) {
-    return { urls: [ownClientUrl(process.env, await folderUrls())], isOwn: true }
+    return { urls: [flags.url.includes('://') ? flags.url : `http://${flags.url}`], isLocalMember: false }
+  const isMember = musterEnv('CONFIG_FILE') ?? musterEnv('LISTEN_CLIENT_URLS') ?? firstEnv('ETCD_LISTEN_CLIENT_URLS')
+  if (!hasEndpointFlags(flags) && (isMember !== undefined || !hasEndpointVariables())) {
+    return { urls: [ownClientUrl(process.env, await configFileClientUrl())], isLocalMember: true }
   }
-  const { endpoints, servername } = await serversOf(flags)
+  const { endpoints, servername } = await resolveEndpoints(flags)
   return {
     urls: new Endpoints(endpoints, 'given', tlsOf(flags)).urls,
-    isOwn: false,
+    isLocalMember: false,
     servername,
   }
 }
 
-/** Where the member listens whose file of options the environment names. */
-async function folderUrls(): Promise<string | undefined> {
-  if ((ourVariable('CONFIG_FILE') ?? variable('ETCD_CONFIG_FILE')) === undefined) return undefined
+/** Returns the listen URL from the member's config file, if the environment names such a file. */
+async function configFileClientUrl(): Promise<string | undefined> {
+  if ((musterEnv('CONFIG_FILE') ?? firstEnv('ETCD_CONFIG_FILE')) === undefined) return undefined
   const loaded = (await import('../../../src/server/config/load.ts')).loadConfig([], process.env)
   if ('exit' in loaded) return undefined
   const url = loaded.config.listenClientUrls[0]?.href
-  // By [::] muster init means both families, and many containers have no ::1.
+  // `muster init` writes [::] to mean both IPv4 and IPv6, but many containers have no ::1.
   return loaded.config.folder === undefined ? url : url?.replace('[::]', '0.0.0.0')
 }
 
-/** Whether all that are asked are healthy; one that is not does not keep the others from being asked. */
+/** Returns whether all targets are healthy. Every target is checked, even if one fails. */
 async function areHealthy(flags: HealthcheckFlags): Promise<boolean> {
   try {
-    const asked = await askedFor(flags)
-    const urls = asked.urls.map((url) => (flags.url === undefined ? new URL(`${url}/health`) : new URL('/health', url)))
-    const tls = urls.some(({ protocol }) => protocol === 'https:') ? tlsOptions(flags, asked) : {}
+    const targets = await resolveTargets(flags)
+    const urls = targets.urls.map((url) =>
+      flags.url === undefined ? new URL(`${url}/health`) : new URL('/health', url),
+    )
+    const tls = urls.some(({ protocol }) => protocol === 'https:') ? tlsOptions(flags, targets) : {}
     const timeoutMs = Math.min(TIMER_MS_MAX, flags.timeout || HEALTH_TIMEOUT_MS)
-    const answers = urls.map((url) => isHealthy(url, url.protocol === 'https:' ? tls : {}, timeoutMs))
-    return (await Promise.all(answers)).every((passed) => passed)
+    const results = urls.map((url) => isHealthy(url, url.protocol === 'https:' ? tls : {}, timeoutMs))
+    return (await Promise.all(results)).every((passed) => passed)
   } catch (error) {
-    return cannotAsk(error)
+    return reportRequestFailure(error)
   }
 }
 
-function cannotAsk(error: unknown): false {
+function reportRequestFailure(error: unknown): false {
   report(false, `cannot ask: ${reasonOf(error)}`)
   return false
 }
 
 /**
- * What to show and whom to trust. The address that the environment leads to is this machine's own, so there is nobody to be
- * taken in by: unless told whom to trust, the certificate there is not checked, which may well be for another name.
+ * Returns the client certificate and the trusted CA. The local member's certificate is verified only if a CA is given. Its address is on
+ * this machine, so it cannot be impersonated, and the certificate may well be issued for another name.
  */
-function tlsOptions(flags: HealthcheckFlags, { isOwn, servername }: Asked): RequestOptions {
+function tlsOptions(flags: HealthcheckFlags, { isLocalMember, servername }: HealthTargets): RequestOptions {
   const { caFile, certFile, keyFile } = tlsFilesOf(flags)
-  const ca = (isOwn ? undefined : connectionCa(flags)?.ca) ?? (caFile === undefined ? undefined : readPem(caFile))
-  // The member's own: one certificate commonly serves both ends.
-  const cert = certFile ?? ourVariable('CERT_FILE') ?? variable('ETCD_CERT_FILE')
-  const key = keyFile ?? ourVariable('KEY_FILE') ?? variable('ETCD_KEY_FILE')
-  const own = {
+  const ca =
+    (isLocalMember ? undefined : connectionCa(flags)?.ca) ?? (caFile === undefined ? undefined : readPem(caFile))
+  // Fall back to the member's own certificate, which is commonly valid for both server and client use.
+  const cert = certFile ?? musterEnv('CERT_FILE') ?? firstEnv('ETCD_CERT_FILE')
+  const key = keyFile ?? musterEnv('KEY_FILE') ?? firstEnv('ETCD_KEY_FILE')
+  const clientOptions = {
     ...(servername === undefined ? {} : { servername }),
     ...(cert === undefined || key === undefined ? {} : { cert: readPem(cert), key: readPem(key) }),
   }
-  return isOwn && ca === undefined ? { ...own, rejectUnauthorized: false } : verifyingOptions({ ...own, ca })
+  return isLocalMember && ca === undefined
+    ? { ...clientOptions, rejectUnauthorized: false }
+    : verifyingOptions({ ...clientOptions, ca })
 }
 
-/** Prints one line about the member and says whether it is healthy. */
+/** Prints one line about the member and returns whether it is healthy. */
 async function isHealthy(url: URL, options: RequestOptions, timeoutMs: number): Promise<boolean> {
   try {
     const { status, body } = await get(url, options, timeoutMs)
     const healthy = status === 200 && /"health":\s*"?true"?/.test(body)
     report(healthy, `${redactLogin(url.href)} says ${status} ${body.slice(0, 200)}`)
-    hint(adviceOn(body))
+    hint(hintForError(body))
     return healthy
   } catch (error) {
-    cannotAsk(error)
-    hint(adviceOn(`${url.origin}: ${reasonOf(error)}`))
+    reportRequestFailure(error)
+    hint(hintForError(`${url.origin}: ${reasonOf(error)}`))
     return false
   }
 }
@@ -147,15 +151,16 @@ function get(
   options: RequestOptions,
   timeoutMs: number,
 ): Promise<{ readonly status: number; readonly body: string }> {
-  return new Promise((done, failed) => {
+  return new Promise((resolve, reject) => {
     const signal = AbortSignal.timeout(Math.ceil(timeoutMs))
-    // By `import` it would cost three times as much, and this runs every few seconds; see src/client/transport/node-http-transport.ts.
+    // Loading the module with `import` would cost three times as much, and this command runs every few seconds. See
+    // src/client/transport/node-http-transport.ts.
     const { request } = process.getBuiltinModule(url.protocol === 'https:' ? 'node:https' : 'node:http')
-    const asked = request(url, { ...options, agent: false, signal }, (answer) => {
-      text(answer).then((body) => done({ status: answer.statusCode ?? 0, body: body.trim() }), failed)
+    const outgoing = request(url, { ...options, agent: false, signal }, (response) => {
+      text(response).then((body) => resolve({ status: response.statusCode ?? 0, body: body.trim() }), reject)
     })
-    asked.on('error', (error) => failed(signal.aborted ? new Error(`no answer in ${timeoutMs} ms`) : error))
-    asked.end()
+    outgoing.on('error', (error) => reject(signal.aborted ? new Error(`no answer in ${timeoutMs} ms`) : error))
+    outgoing.end()
   })
 }
 
@@ -164,7 +169,7 @@ function report(healthy: boolean, text: string): void {
   stream.write(`${healthy ? 'healthy' : 'unhealthy'}: ${text}\n`)
 }
 
-/** The reason for an error of several addresses stands in its parts. */
+/** When a host has several addresses, the reasons are in the inner errors of an `AggregateError`. */
 function reasonOf(error: unknown): string {
   if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ')
   return describeTlsFailure(error) ?? messageOf(error)

@@ -1,50 +1,49 @@
 /**
- * `muster member`: who is in the cluster, and changing it, as etcdctl does it.
- *
- * Owns: the commands, their flags and sentences. `promote` and `--wait` are muster's own.
+ * `muster member`: lists and changes the members of the cluster, as etcdctl does. `promote` and `--wait` are muster's additions.
  */
 import type { Command } from 'commander'
 import { membersWithOpenPeerPort } from '../../../src/auth/procedures.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { printLine } from '../cli/output.ts'
-import { Cluster, type Member, parseJson } from '../etcdctl/cluster.ts'
-import { acting, command, examples, group } from '../etcdctl/command.ts'
-import { AskFailed, CommandFailed, plain, STATUS } from '../etcdctl/failures.ts'
+import { EtcdctlCluster, type EtcdctlMember, parseJson } from '../etcdctl/cluster.ts'
+import { addCommand, addCommandGroup, etcdctlAction, examples } from '../etcdctl/command.ts'
+import { adminCommandError, CommandFailed, RequestFailed, STATUS } from '../etcdctl/failures.ts'
 import { pathUrl } from '../etcdctl/go-url.ts'
-import { NotYet, retrying, type WaitFlags, withWait } from './retry.ts'
+import { addWaitOption, type MemberWaitFlags, NotReadyError, withRetry } from './retry.ts'
 
 export const OPEN_PEER_PORT_OPTION = [
   '--allow-open-peer-port',
   'go on although a peer port requires no certificate, as behind a firewall',
 ] as const
 
-/** Adds the commands. */
 export function addMemberCommands(program: Command): void {
-  const member = group(program, 'member', 'list, add, update and remove members')
-  command(member, 'list', 'list the members').addHelpText('after', examples('member list')).action(acting(list))
-  withWait(command(member, 'add', 'add a member; start it afterwards', '<name> <peerURL>'))
+  const member = addCommandGroup(program, 'member', 'list, add, update and remove members')
+  addCommand(member, 'list', 'list the members')
+    .addHelpText('after', examples('member list'))
+    .action(etcdctlAction(list))
+  addWaitOption(addCommand(member, 'add', 'add a member; start it afterwards', '<name> <peerURL>'))
     .option(...OPEN_PEER_PORT_OPTION)
     .addHelpText(
       'after',
       examples('member add m4 http://10.0.0.4:2380', 'member add --wait 2m m5 http://10.0.0.5:2380'),
     )
-    .action(acting(add))
-  withWait(command(member, 'promote', 'check that a new member votes, or wait until it does', '<memberID>'))
+    .action(etcdctlAction(add))
+  addWaitOption(addCommand(member, 'promote', 'check that a new member votes, or wait until it does', '<memberID>'))
     .addHelpText('after', examples('member promote --wait 5m a8266ecf031671f3'))
-    .action(acting(promote))
-  withWait(command(member, 'remove', 'remove a member permanently', '<memberID>'))
+    .action(etcdctlAction(promote))
+  addWaitOption(addCommand(member, 'remove', 'remove a member permanently', '<memberID>'))
     .addHelpText('after', examples('member remove a8266ecf031671f3'))
-    .action(acting(remove))
-  command(member, 'update', 'change the peer URLs of a member', '<memberID> <peerURLs>')
+    .action(etcdctlAction(remove))
+  addCommand(member, 'update', 'change the peer URLs of a member', '<memberID> <peerURLs>')
     .option(...OPEN_PEER_PORT_OPTION)
     .addHelpText('after', examples('member update a8266ecf031671f3 http://10.0.0.9:2380'))
-    .action(acting(update))
+    .action(etcdctlAction(update))
 }
 
-async function list(made: Command): Promise<void> {
-  if (made.args.length > 0) throw new CommandFailed(STATUS.wrong, 'No arguments accepted')
-  await using cluster = await openFor(made)
+async function list(cmd: Command): Promise<void> {
+  if (cmd.args.length > 0) throw new CommandFailed(STATUS.error, 'No arguments accepted')
+  await using cluster = await openCluster(cmd)
   const members = await membersOf(cluster)
   const leader = await leaderOf(cluster)
   for (const { id, name, peerURLs, clientURLs } of members) {
@@ -56,54 +55,57 @@ async function list(made: Command): Promise<void> {
   }
 }
 
-async function add(made: Command): Promise<void> {
-  const [name = '', url = ''] = made.args
-  if (made.args.length !== 2) throw new CommandFailed(STATUS.wrong, 'Provide a name and a single member peerURL')
-  await using cluster = await openFor(made)
-  const peerURLs = [checkedPeerUrl(url)]
-  await refuseFirstOpenPort(made, cluster, peerURLs)
-  const added = await change(cluster, 'POST', '', [201, 409], { body: { peerURLs }, ...made.opts<WaitFlags>() })
-  if (added.status !== 201) throw new CommandFailed(STATUS.wrong, messageIn(added.text))
-  const { id } = parseJson(added.text) as Member
+async function add(cmd: Command): Promise<void> {
+  const [name = '', url = ''] = cmd.args
+  if (cmd.args.length !== 2) throw new CommandFailed(STATUS.error, 'Provide a name and a single member peerURL')
+  await using cluster = await openCluster(cmd)
+  const peerURLs = [parsePeerUrl(url)]
+  await refuseFirstOpenPort(cmd, cluster, peerURLs)
+  const added = await changeMember(cluster, 'POST', '', [201, 409], {
+    body: { peerURLs },
+    ...cmd.opts<MemberWaitFlags>(),
+  })
+  if (added.status !== 201) throw new CommandFailed(STATUS.error, parseErrorMessage(added.text))
+  const { id } = parseJson(added.text) as EtcdctlMember
   printLine(`Added member named ${name} with ID ${id} to cluster`)
-  const named = (await membersOf(cluster)).flatMap((member) =>
+  const initialCluster = (await membersOf(cluster)).flatMap((member) =>
     member.peerURLs.map((peerUrl) => `${member.id === id ? name : member.name}=${peerUrl}`),
   )
-  printLine('', `ETCD_NAME=${quoted(name)}`)
-  printLine(`ETCD_INITIAL_CLUSTER=${quoted(named.join(','))}`)
+  printLine('', `ETCD_NAME=${shellQuote(name)}`)
+  printLine(`ETCD_INITIAL_CLUSTER=${shellQuote(initialCluster.join(','))}`)
   printLine('ETCD_INITIAL_CLUSTER_STATE="existing"')
 }
 
-/** In double quotes, as etcdctl has it, where those are safe in a shell. */
-function quoted(text: string): string {
+/** Uses double quotes, as etcdctl does, unless they would be unsafe in a shell. */
+function shellQuote(text: string): string {
   return /[$`"\\!\p{Cc}]/u.test(text) ? commandLine([text]) : `"${text}"`
 }
 
-/** Nobody gives a vote by hand: muster's members get theirs once they have caught up, etcd's have it at once. */
-async function promote(made: Command): Promise<void> {
-  const [id = ''] = made.args
-  if (made.args.length !== 1) throw new CommandFailed(STATUS.wrong, 'Provide a single member ID')
-  await using cluster = await openFor(made)
+/** Only checks or waits, because promotion is automatic: muster's members become voters once they have caught up, and etcd's vote at once. */
+async function promote(cmd: Command): Promise<void> {
+  const [id = ''] = cmd.args
+  if (cmd.args.length !== 1) throw new CommandFailed(STATUS.error, 'Provide a single member ID')
+  await using cluster = await openCluster(cmd)
   try {
-    await retrying(made.opts<WaitFlags>(), async () => {
+    await withRetry(cmd.opts<MemberWaitFlags>(), async () => {
       const member = (await cluster.members()).find((each) => each.id === id)
-      if (member === undefined) throw new AskFailed(`Couldn't find a member in the cluster with an ID of ${id}.`)
-      const { status, text } = await cluster.ask({ method: 'GET', target: '/muster/v1/status' })
+      if (member === undefined) throw new RequestFailed(`Couldn't find a member in the cluster with an ID of ${id}.`)
+      const { status, text } = await cluster.send({ method: 'GET', target: '/muster/v1/status' })
       const { learners = [] } = status === 200 ? (parseJson(text) as { readonly learners?: readonly string[] }) : {}
       if (!learners.includes(id)) return
-      const lack = member.name === '' ? 'has not been started' : 'has not caught up'
-      throw new NotYet(`member ${id} does not vote yet: it ${lack}`)
+      const reason = member.name === '' ? 'has not been started' : 'has not caught up'
+      throw new NotReadyError(`member ${id} does not vote yet: it ${reason}`)
     })
   } catch (error) {
-    throw plain(error)
+    throw adminCommandError(error)
   }
   printLine(`Member ${id} votes`)
 }
 
-async function remove(made: Command): Promise<void> {
-  const [id = ''] = made.args
-  if (made.args.length !== 1) throw new CommandFailed(STATUS.wrong, 'Provide a single member ID')
-  await using cluster = await openFor(made)
+async function remove(cmd: Command): Promise<void> {
+  const [id = ''] = cmd.args
+  if (cmd.args.length !== 1) throw new CommandFailed(STATUS.error, 'Provide a single member ID')
+  await using cluster = await openCluster(cmd)
   const members = await membersOf(cluster, 'Error while verifying ID against known members: ')
   const hints = members
     .filter(({ name }) => name === id)
@@ -112,115 +114,118 @@ async function remove(made: Command): Promise<void> {
       return `${line}\n\tmuster member remove ${member.id}\n`
     })
   if (!members.some((member) => member.id === id)) {
-    throw new CommandFailed(STATUS.wrong, ...hints, `Couldn't find a member in the cluster with an ID of ${id}.`)
+    throw new CommandFailed(STATUS.error, ...hints, `Couldn't find a member in the cluster with an ID of ${id}.`)
   }
-  const before = `Received an error trying to remove member ${id}: `
-  await change(cluster, 'DELETE', id, [204, 410], { before, ...made.opts<WaitFlags>() })
+  const errorPrefix = `Received an error trying to remove member ${id}: `
+  await changeMember(cluster, 'DELETE', id, [204, 410], { errorPrefix, ...cmd.opts<MemberWaitFlags>() })
   printLine(`Removed member ${id} from cluster`)
 }
 
-async function update(made: Command): Promise<void> {
-  const [id = '', urls = ''] = made.args
-  if (made.args.length !== 2) {
-    const sentence = 'Provide an ID and a list of comma separated peerURL'
-    throw new CommandFailed(STATUS.wrong, `${sentence} (0xabcd http://example.com,http://example1.com)`)
+async function update(cmd: Command): Promise<void> {
+  const [id = '', urls = ''] = cmd.args
+  if (cmd.args.length !== 2) {
+    const message = 'Provide an ID and a list of comma separated peerURL'
+    throw new CommandFailed(STATUS.error, `${message} (0xabcd http://example.com,http://example1.com)`)
   }
-  await using cluster = await openFor(made)
-  const peerURLs = urls.split(',').map(checkedPeerUrl).sort()
-  await refuseFirstOpenPort(made, cluster, peerURLs)
-  const { status, text } = await change(cluster, 'PUT', id, [204, 404, 409], { body: { peerURLs } })
-  if (status !== 204) throw new CommandFailed(STATUS.wrong, messageIn(text))
+  await using cluster = await openCluster(cmd)
+  const peerURLs = urls.split(',').map(parsePeerUrl).sort()
+  await refuseFirstOpenPort(cmd, cluster, peerURLs)
+  const { status, text } = await changeMember(cluster, 'PUT', id, [204, 404, 409], { body: { peerURLs } })
+  if (status !== 204) throw new CommandFailed(STATUS.error, parseErrorMessage(text))
   printLine(`Updated member with ID ${id} in cluster`)
 }
 
-/** A peer port without certificates bypasses every login. Where the cluster has one already, its operator has accepted that. */
-async function refuseFirstOpenPort(made: Command, cluster: Cluster, peerURLs: readonly string[]): Promise<void> {
-  if (made.opts()['allowOpenPeerPort'] === true) return
+/**
+ * Refuses the cluster's first peer port without certificates, because such a port bypasses authentication. If the cluster already has one,
+ * its operator has accepted the risk.
+ */
+async function refuseFirstOpenPort(cmd: Command, cluster: EtcdctlCluster, peerURLs: readonly string[]): Promise<void> {
+  if (cmd.opts()['allowOpenPeerPort'] === true) return
   if (membersWithOpenPeerPort([{ id: 'new', name: '', peerURLs }]).length === 0) return
   if (membersWithOpenPeerPort(await membersOf(cluster)).length > 0) return
-  const { status, text } = await cluster.ask({ method: 'GET', target: '/v2/auth/enable' }).catch((error: unknown) => {
-    throw plain(error)
+  const { status, text } = await cluster.send({ method: 'GET', target: '/v2/auth/enable' }).catch((error: unknown) => {
+    throw adminCommandError(error)
   })
   if (status !== 200 || (parseJson(text) as { readonly enabled?: boolean }).enabled !== true) return
   throw new CommandFailed(
-    STATUS.wrong,
+    STATUS.error,
     'Nothing was changed: this cluster has logins, and any client that reaches a peer URL without TLS could bypass them.',
     'Use an https URL with peer certificates. If a firewall admits only the members to that port, add --allow-open-peer-port.',
   )
 }
 
-function openFor(made: Command): Promise<Cluster> {
-  return Cluster.open(made.optsWithGlobals<ConnectionFlags>())
+function openCluster(cmd: Command): Promise<EtcdctlCluster> {
+  return EtcdctlCluster.open(cmd.optsWithGlobals<ConnectionFlags>())
 }
 
-async function membersOf(cluster: Cluster, before = ''): Promise<readonly Member[]> {
+async function membersOf(cluster: EtcdctlCluster, errorPrefix = ''): Promise<readonly EtcdctlMember[]> {
   try {
     return await cluster.members()
   } catch (error) {
-    throw plain(error, before)
+    throw adminCommandError(error, errorPrefix)
   }
 }
 
-async function leaderOf(cluster: Cluster): Promise<Member> {
+async function leaderOf(cluster: EtcdctlCluster): Promise<EtcdctlMember> {
   try {
-    const { status, text } = await cluster.ask({ method: 'GET', target: '/v2/members/leader' })
-    if (status !== 200) throw new AskFailed(`unexpected status code ${status}`)
-    return parseJson(text) as Member
+    const { status, text } = await cluster.send({ method: 'GET', target: '/v2/members/leader' })
+    if (status !== 200) throw new RequestFailed(`unexpected status code ${status}`)
+    return parseJson(text) as EtcdctlMember
   } catch (error) {
-    throw plain(error, 'Failed to get leader:  ')
+    throw adminCommandError(error, 'Failed to get leader:  ')
   }
 }
 
-interface ChangeFlags extends WaitFlags {
+interface ChangeFlags extends MemberWaitFlags {
   /** Sent as JSON. */
   readonly body?: object
-  /** Stands before the sentence of a failure. */
-  readonly before?: string
+  /** Prepended to the error message on failure. */
+  readonly errorPrefix?: string
 }
 
-/** @param accepted Statuses with an answer; others are an error. */
-async function change(
-  cluster: Cluster,
+/** @param accepted The HTTP statuses that are returned to the caller. Any other status throws. */
+async function changeMember(
+  cluster: EtcdctlCluster,
   method: 'POST' | 'PUT' | 'DELETE',
   id: string,
   accepted: readonly number[],
-  { body, before = '', ...flags }: ChangeFlags,
+  { body, errorPrefix = '', ...flags }: ChangeFlags,
 ): Promise<{ readonly status: number; readonly text: string }> {
   try {
     const json = body === undefined ? {} : { body: JSON.stringify(body), json: true }
-    const reply = await retrying(flags, () => cluster.ask({ method, target: pathUrl('members', id), ...json }))
-    if (!accepted.includes(reply.status)) throw new AskFailed(`unexpected status code ${reply.status}`)
+    const reply = await withRetry(flags, () => cluster.send({ method, target: pathUrl('members', id), ...json }))
+    if (!accepted.includes(reply.status)) throw new RequestFailed(`unexpected status code ${reply.status}`)
     return reply
   } catch (error) {
-    throw plain(error, before)
+    throw adminCommandError(error, errorPrefix)
   }
 }
 
-/** The sentence in an answer of the members' and users' APIs. @throws AskFailed when there is none. */
-export function messageIn(text: string): string {
+/** Extracts the message from an error response of the members or auth API. @throws RequestFailed if the response is not JSON. */
+export function parseErrorMessage(text: string): string {
   return (parseJson(text) as { readonly message?: string } | null)?.message ?? ''
 }
 
-/** A URL that a member may have for others. @throws CommandFailed on anything else. */
-function checkedPeerUrl(text: string): string {
+/** Validates a peer URL. @throws CommandFailed if it is invalid. */
+function parsePeerUrl(text: string): string {
   const url = text.trim()
   const [, scheme = '', host = '', rest = ''] = /^(?:([a-z][\w+.-]*):)?(?:\/\/([^/?#]*))?(.*)$/is.exec(url) ?? []
   const [port] = /:[^:\]]*$/.exec(host) ?? [':']
   if (!/^:\d*$/.test(port)) {
     throw new CommandFailed(
-      STATUS.wrong,
+      STATUS.error,
       `parse ${JSON.stringify(url)}: invalid port ${JSON.stringify(port)} after host`,
     )
   }
   if (host.includes(' ')) {
-    throw new CommandFailed(STATUS.wrong, `parse ${JSON.stringify(url)}: invalid character " " in host name`)
+    throw new CommandFailed(STATUS.error, `parse ${JSON.stringify(url)}: invalid character " " in host name`)
   }
   if (!/^(https?|unixs?)$/.test(scheme)) {
-    throw new CommandFailed(STATUS.wrong, `URL scheme must be http, https, unix, or unixs: ${url}`)
+    throw new CommandFailed(STATUS.error, `URL scheme must be http, https, unix, or unixs: ${url}`)
   }
   if (!/^(\[[^\]]*\]|[^:[\]]*):[^:]*$/.test(host)) {
-    throw new CommandFailed(STATUS.wrong, `URL address does not have the form "host:port": ${url}`)
+    throw new CommandFailed(STATUS.error, `URL address does not have the form "host:port": ${url}`)
   }
-  if (rest.startsWith('/')) throw new CommandFailed(STATUS.wrong, `URL must not contain a path: ${url}`)
+  if (rest.startsWith('/')) throw new CommandFailed(STATUS.error, `URL must not contain a path: ${url}`)
   return url
 }

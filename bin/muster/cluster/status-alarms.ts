@@ -1,13 +1,13 @@
-/** Decides from the state of each member whether the cluster is healthy, and words the alarms of `muster status`. */
+/** Decides from the state of each member whether the cluster is healthy, and builds the alarm messages of `muster status`. */
 import type { Status } from '../../../src/client/cluster/status.ts'
-import type { Observed, Survey } from './status-members.ts'
-import type { ClusterReport } from './status-report.ts'
+import type { MemberSurvey, ObservedMember } from './status-members.ts'
+import type { ClusterStatusReport } from './status-report.ts'
 import { splitAlarms } from './status-split.ts'
 
-/** A follower that is behind by more is reported: what is under way between asking one member and the next is less. */
+/** A follower that lags by more entries is reported. Members are queried at slightly different times, which causes a smaller apparent lag. */
 const LAG_MAX = 5_000
 
-export function reportOn(survey: Survey): ClusterReport {
+export function buildReport(survey: MemberSurvey): ClusterStatusReport {
   const members = survey.members.map((member) => {
     const { problem, lag = 0 } = member
     return problem === '' && lag > LAG_MAX ? { ...member, problem: `is ${lag} entries behind` } : member
@@ -29,14 +29,18 @@ export function reportOn(survey: Survey): ClusterReport {
   }
 }
 
-function alarmsOf(all: readonly Observed[], alive: readonly Status[], leader: string | undefined): readonly string[] {
+function alarmsOf(
+  all: readonly ObservedMember[],
+  alive: readonly Status[],
+  leader: string | undefined,
+): readonly string[] {
   const members = all.filter(({ state }) => state !== 'notAsked')
   const alarms = members
     .filter(({ problem }) => problem !== '')
     .map(({ id, name, problem }) => `member ${name || id} ${problem}`)
   if (alive.length === 0) {
-    const why = members.some(({ state }) => state === 'starting') ? 'that was asked serves yet' : 'could be asked'
-    return [...alarms, `no member ${why}, so it is not known whether there is a leader`]
+    const detail = members.some(({ state }) => state === 'starting') ? 'that was asked serves yet' : 'could be asked'
+    return [...alarms, `no member ${detail}, so it is not known whether there is a leader`]
   }
   if (leader === undefined) {
     alarms.push(
@@ -45,7 +49,7 @@ function alarmsOf(all: readonly Observed[], alive: readonly Status[], leader: st
         : 'no member that was asked knows a leader: writes to these fail until one is elected',
     )
   } else if (alive.some((status) => status.leader !== leader)) alarms.push('members follow different leaders, or none')
-  // `/health` makes a quorum read, so one member that passes it proves a majority.
+  // `/health` makes a quorum read, so a single member that passes it proves that there is a majority.
   const hasQuorum = members.some(({ healthy, reportedBy }) => healthy && reportedBy === undefined)
   if (!hasQuorum && alive.length * 2 <= members.length) {
     alarms.push(`only ${alive.length} of ${members.length} members can be asked: there may be no majority`)

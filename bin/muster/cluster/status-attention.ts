@@ -1,14 +1,17 @@
-/** The list "Needs attention" of `muster status`: which member is asked for it, and its text. */
+/** Fetches and formats the "Needs attention" list of `muster status`. */
 import { type Attention, findAttention } from '../../../src/attention/attention.ts'
 import type { AttentionItem } from '../../../src/attention/item.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
-import type { ClusterReport, MemberState } from './status-report.ts'
-import { namesOf, paint, WIDTH, wrapped } from './status-table.ts'
+import type { ClusterStatusReport, MemberAvailability } from './status-report.ts'
+import { colorize, namesOf, WIDTH, wrapText } from './status-table.ts'
 
-/** Asks a member that has just answered, so that no time goes to one that is down. A healthy follower spares the leader. */
-export function attentionIn(client: ClusterClient, { members, leader }: ClusterReport): Promise<Attention> {
+/**
+ * Queries a member that has just responded, so that no time is lost on a member that is down. Prefers a healthy follower, to spare the
+ * leader.
+ */
+export function fetchAttention(client: ClusterClient, { members, leader }: ClusterStatusReport): Promise<Attention> {
   const reached = members.filter(({ status, reportedBy }) => status !== undefined && reportedBy === undefined)
   const member =
     reached.find(({ id, problem }) => problem === '' && id !== leader) ??
@@ -18,25 +21,25 @@ export function attentionIn(client: ClusterClient, { members, leader }: ClusterR
   return findAttention((target, signal) => client.request('GET', target, { endpoint, signal, attemptsMax: 1 }))
 }
 
-/** It follows the table and the members' alarms. */
-export function renderAttention(report: ClusterReport, { items, omitted, unchecked }: Attention): string {
-  const lines = [...stepForMembers(report)]
-  if (items.length > 0) lines.push('', paint('bold', 'Needs attention:'), ...items.flatMap(linesOf))
+/** Formats the text that follows the member table and the alarms. */
+export function renderAttention(report: ClusterStatusReport, { items, omitted, unchecked }: Attention): string {
+  const lines = [...memberAdvice(report)]
+  if (items.length > 0) lines.push('', colorize('bold', 'Needs attention:'), ...items.flatMap(formatItem))
   if (omitted > 0)
     lines.push('', `And ${omitted} more: see muster discover, muster rollout status and muster token list.`)
-  // Members count the tokens that are due, which is all that somebody learns who may not list them.
+  // A user who may not list tokens gets only the number of expiring tokens, from the members' metrics.
   if (unchecked.some(({ topic }) => topic === 'token'))
-    lines.push(...(report.warnings ?? []).flatMap((warning) => ['', ...wrapped(`warning: ${warning}`)]))
-  if (unchecked.length > 0) lines.push('', ...wrapped(`Not checked: ${unchecked.map(({ text }) => text).join('; ')}.`))
+    lines.push(...(report.warnings ?? []).flatMap((warning) => ['', ...wrapText(`warning: ${warning}`)]))
+  if (unchecked.length > 0) lines.push('', ...wrapText(`Not checked: ${unchecked.map(({ text }) => text).join('; ')}.`))
   else if (items.length === 0 && report.healthy) lines.push('', 'Nothing needs attention.')
   return lines.map((line) => `${line}\n`).join('')
 }
 
-/** A member that raises an alarm says what to do. For the others, the advice depends on what is known of them. */
-function stepForMembers({ members }: ClusterReport): readonly string[] {
-  const advise = (states: readonly MemberState[], advice: (names: string) => string): readonly string[] => {
+/** Advice for members that are not serving, by state. A member that raises an alarm includes its own advice. */
+function memberAdvice({ members }: ClusterStatusReport): readonly string[] {
+  const advise = (states: readonly MemberAvailability[], advice: (names: string) => string): readonly string[] => {
     const affected = members.filter(({ state }) => states.includes(state))
-    return affected.length === 0 ? [] : ['', ...wrapped(advice(namesOf(affected)))]
+    return affected.length === 0 ? [] : ['', ...wrapText(advice(namesOf(affected)))]
   }
   return [
     ...advise(
@@ -56,11 +59,11 @@ function stepForMembers({ members }: ClusterReport): readonly string[] {
   ]
 }
 
-function linesOf({ severity, text, steps }: AttentionItem): readonly string[] {
-  const head = wrapped(`${severity}: ${printable(text)}`)
+function formatItem({ severity, text, steps }: AttentionItem): readonly string[] {
+  const heading = wrapText(`${severity}: ${printable(text)}`)
   return [
     '',
-    ...(severity === 'critical' ? head.map((line) => paint('red', line)) : head),
+    ...(severity === 'critical' ? heading.map((line) => colorize('red', line)) : heading),
     // A command is never wrapped, so that it can be copied.
     ...steps.flatMap(({ text, command }) => {
       const [advice, line] = [`    ${text}:`, printable(commandLine(command))]

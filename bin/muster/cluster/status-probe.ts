@@ -1,33 +1,33 @@
-/** The requests of `muster status` to one URL: which member is there, whether it serves, and its health and metrics. */
+/** The requests that `muster status` sends to one URL, to find the member's identity, whether it is serving, and its health and metrics. */
 import type { ClientsJson } from '../../../src/api.ts'
 import { isStarting, type Status } from '../../../src/client/cluster/status.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 
-export interface Serving {
+export interface ServingProbe {
   readonly kind: 'serving'
   readonly url: string
   readonly status: Status
 }
 
-export interface Starting {
+export interface StartingProbe {
   readonly kind: 'starting'
   readonly url: string
-  /** Empty where it does not say. */
+  /** Empty if the member does not report it. */
   readonly id: string
   readonly name: string
   readonly reason: string
 }
 
-export interface Failed {
+export interface FailedProbe {
   readonly kind: 'failed'
   readonly url: string
   readonly error: ClientError
 }
 
-export type Probe = Serving | Starting | Failed
+export type Probe = ServingProbe | StartingProbe | FailedProbe
 
-/** The fields that we read of the 503 with which a starting member answers `/muster/v1/status`. */
+/** The fields that we read from the 503 response of a starting member to `/muster/v1/status`. */
 interface LoadingStatus {
   readonly role?: unknown
   readonly member?: { readonly id?: unknown; readonly name?: unknown }
@@ -39,34 +39,35 @@ export async function probe(client: ClusterClient, url: string): Promise<Probe> 
     return { kind: 'serving', url, status: await client.status({ endpoint: url }) }
   } catch (error) {
     if (!(error instanceof ClientError)) throw error
-    const starting = error instanceof ApiError && error.status >= 500 ? await startingAt(client, url, error) : undefined
+    const starting =
+      error instanceof ApiError && error.status >= 500 ? await probeStarting(client, url, error) : undefined
     return starting ?? { kind: 'failed', url, error }
   }
 }
 
-async function startingAt(client: ClusterClient, url: string, error: ApiError): Promise<Starting | undefined> {
-  const starting = (text: unknown, member: LoadingStatus['member'] = {}): Starting => ({
+async function probeStarting(client: ClusterClient, url: string, error: ApiError): Promise<StartingProbe | undefined> {
+  const starting = (text: unknown, member: LoadingStatus['member'] = {}): StartingProbe => ({
     kind: 'starting',
     url,
     id: String(member?.id ?? ''),
     name: String(member?.name ?? ''),
     reason: String(text).replace(/^this member does not serve yet: /, ''),
   })
-  // At an advertised URL the client asks `/v2/members` first, and sends nothing else after this refusal.
+  // At an advertised URL the client requests `/v2/members` first, and sends nothing else after this error.
   if (isStarting(error)) return starting(error.reason)
   const body = await getJson<LoadingStatus>(client, url, '/muster/v1/status', 503)
   if (body?.role !== 'loading') return undefined
   return starting(body.message ?? 'loading its data, or waiting for a majority', body.member)
 }
 
-/** What a serving member tells beside its status. */
-export async function detailsOf(client: ClusterClient, { endpoint, dataBytes }: Status) {
+/** Fetches the health, metrics and clients of a serving member. */
+export async function fetchDetails(client: ClusterClient, { endpoint, dataBytes }: Status) {
   const [health, metrics = '', clients] = await Promise.all([
     getText(client, endpoint, '/health'),
     getText(client, endpoint, '/metrics'),
     getJson<ClientsJson>(client, endpoint, '/muster/v1/clients'),
   ])
-  // A proxy forwards everything else, but answers `/metrics` about itself.
+  // A proxy forwards all other requests, but its `/metrics` describe the proxy itself.
   const isProxy = /^etcd_proxy_requests_total/m.test(metrics)
   return {
     healthy: /"health":\s*"?true"?/.test(health ?? ''),

@@ -1,9 +1,12 @@
-/** Reads what one member reports of the others. It is the response of `/muster/v1/cluster`, which the console shows too. */
+/** Reads one member's reports about the other members from `/muster/v1/cluster`. The console shows the same response. */
 import { parseStatus, type Status } from '../../../src/client/cluster/status.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { getJson } from './status-probe.ts'
 
-/** The fields that we read beside those of a status. */
+/**
+ * The fields that we read in addition to those of a status. `asked` is the id of the reporting member. `answers` is `now` for a member that
+ * has just responded to it, and `silent` for a member that has not.
+ */
 interface ClusterJson {
   readonly asked?: string
   readonly leader?: string | null
@@ -19,53 +22,57 @@ interface ClusterJson {
   }[]
 }
 
-/** A member has answered the reporter, over the peer port. */
-export interface Relayed {
+/** The status of a member that responded to the reporting member over the peer port. */
+export interface RelayedStatus {
   readonly kind: 'answered'
   readonly id: string
   readonly reporter: string
   readonly status: Status
-  /** Why it does not serve clients yet. Null: it does. Undefined: it runs 1.3.0. */
+  /** The reason why the member is not serving clients yet. Null if it is serving. Undefined if it runs release 1.3.0. */
   readonly starting: string | null | undefined
   readonly healthy: boolean
   readonly lag: number
   readonly memoryBytes: number | undefined
 }
 
-/** A member has not answered the reporter. */
-export interface Silent {
+/** A member that did not respond to the reporting member. */
+export interface NoResponseReport {
   readonly kind: 'silent'
   readonly id: string
   readonly reporter: string
-  /** Without a leader the reporter may be the one that is cut off. */
+  /** Whether the reporting member has a leader. If it has none, it may itself be the member that is partitioned. */
   readonly hasLeader: boolean
   readonly error: string
 }
 
-export type PeerReport = Relayed | Silent
+export type PeerReport = RelayedStatus | NoResponseReport
 
-/** Empty where the server has no such route, as etcd, or refuses it. */
-export async function reportsFrom(client: ClusterClient, from: Status): Promise<readonly PeerReport[]> {
-  const { asked, leader, members } = (await getJson<ClusterJson>(client, from.endpoint, '/muster/v1/cluster')) ?? {}
-  if (typeof asked !== 'string' || !Array.isArray(members)) return []
+/** Returns an empty list if the server refuses the request or, like etcd, has no such route. */
+export async function fetchPeerReports(client: ClusterClient, from: Status): Promise<readonly PeerReport[]> {
+  const {
+    asked: reporterId,
+    leader,
+    members,
+  } = (await getJson<ClusterJson>(client, from.endpoint, '/muster/v1/cluster')) ?? {}
+  if (typeof reporterId !== 'string' || !Array.isArray(members)) return []
   const listed: NonNullable<ClusterJson['members']> = members
-  const farthest = Math.max(0, ...listed.map(({ raftIndex }) => raftIndex ?? 0))
+  const highestIndex = Math.max(0, ...listed.map(({ raftIndex }) => raftIndex ?? 0))
   return listed.flatMap((member): readonly PeerReport[] => {
     const { id, name, answers, problem, starting, alarms = [], now } = member
-    // The other fields of a silent member are from its last answer, and say nothing about the present.
+    // The other fields of an unresponsive member come from its last response and may be outdated.
     if (answers === 'silent')
-      return [{ kind: 'silent', id, reporter: asked, hasLeader: Boolean(leader), error: problem ?? '' }]
+      return [{ kind: 'silent', id, reporter: reporterId, hasLeader: Boolean(leader), error: problem ?? '' }]
     if (answers !== 'now') return []
     const { clusterId, founding, learners, endpoint } = from
     const status = parseStatus({ ...member, member: { id, name }, clusterId, founding, learners }, endpoint)
-    // As `/health` decides, but without its quorum read. A member that fails those raises an alarm within seconds.
+    // The same rule as `/health`, but without the quorum read. A member whose quorum reads fail raises an alarm within seconds.
     const healthy = status.leader !== undefined && alarms.every(({ isWarning }) => isWarning === true)
-    const lag = farthest - status.raftIndex
+    const lag = highestIndex - status.raftIndex
     return [
       {
         kind: 'answered',
         id,
-        reporter: asked,
+        reporter: reporterId,
         status,
         starting,
         healthy,

@@ -1,60 +1,58 @@
-/** What `muster status` finds out: its JSON output, and the source of its table. Types only. */
+/** The types of the `muster status` report, which is printed as JSON or rendered as a table. */
 import type { ClientsJson } from '../../../src/api.ts'
 import type { Status } from '../../../src/client/cluster/status.ts'
 
 /**
- * What is known of a member.
- * - `serving`: it answers, to us or to another member.
- * - `starting`: it runs, and does not serve clients yet.
- * - `down`: neither we nor a member that has a leader can reach it.
- * - `unreachable`: we cannot reach it, and no member can say whether it is down.
- * - `unstarted`: it was added, and has never run.
- * - `notAsked`: `--no-sync` leaves it out, and no member reports on it. This is no alarm.
+ * The observed state of a member.
+ * - `serving`: it responds, to the CLI or to another member.
+ * - `starting`: it is running, but does not serve clients yet.
+ * - `down`: neither the CLI nor a member that has a leader can reach it.
+ * - `unreachable`: the CLI cannot reach it, and no member can confirm that it is down.
+ * - `unstarted`: it was added, but has never run.
+ * - `notAsked`: `--no-sync` excludes it, and no member reports on it. This raises no alarm.
  */
-export type MemberState = 'serving' | 'starting' | 'down' | 'unreachable' | 'unstarted' | 'notAsked'
+export type MemberAvailability = 'serving' | 'starting' | 'down' | 'unreachable' | 'unstarted' | 'notAsked'
 
-/** One member. */
-export interface MemberReport {
-  /** Empty for a starting member that has none yet. */
+export interface MemberStatusReport {
+  /** Empty for a starting member that has no id yet. */
   readonly id: string
   readonly name: string
   readonly peerURLs: readonly string[]
   readonly clientURLs: readonly string[]
-  readonly state: MemberState
-  /** By its own account; undefined unless it is serving. */
+  readonly state: MemberAvailability
+  /** The status that the member reports about itself. Undefined unless it is serving. */
   readonly status?: Status | undefined
-  /** Id of the member that passed its account on. Missing: it answered us itself. */
+  /** The id of the member that relayed the status. Absent if the member responded directly. */
   readonly reportedBy?: string
-  /** Why it cannot be reached from here. Missing: it was reached, or not tried. */
+  /** Why the member cannot be reached from this machine. Absent if it was reached or not tried. */
   readonly connectError?: string | undefined
-  /** Indexes behind the farthest member; undefined: not known. */
+  /** The number of Raft entries by which it trails the most advanced member. Undefined if unknown. */
   readonly lag?: number | undefined
   readonly healthy: boolean
-  /** It does not vote yet, as the leader tells, or any member where that one cannot be asked. */
+  /** The member does not vote yet, according to the leader, or to another member if the leader cannot be reached. */
   readonly learner: boolean
-  /** Bytes of the process; undefined: not told. */
+  /** The resident memory of the process. Undefined if not reported. */
   readonly memoryBytes?: number | undefined
-  /** Bytes on disk; undefined: not told. */
+  /** The size of the data on disk. Undefined if not reported. */
   readonly storageBytes?: number | undefined
-  /** Of the whole cluster; undefined: not told. */
+  /** The number of tokens in the whole cluster that expire soon. Undefined if not reported. */
   readonly tokensExpiring?: number | undefined
-  /** What is wrong with it; empty: nothing. */
+  /** A description of the member's problem, or an empty string. */
   readonly problem: string
-  /** Missing: it did not tell, as to anybody but root. */
+  /** Absent if the member did not report its clients, for example because the user lacks permission. */
   readonly clients?: ClientsJson | undefined
 }
 
-/** The cluster. */
-export interface ClusterReport {
+export interface ClusterStatusReport {
   readonly healthy: boolean
   readonly clusterId: string
-  /** Id of the leader that most members follow; undefined: none. */
+  /** The id of the leader that most members follow. Undefined if there is none. */
   readonly leader: string | undefined
   readonly term: number
   readonly storeIndex: number
-  readonly members: readonly MemberReport[]
-  /** A sentence for everything that is not as it should be. */
+  readonly members: readonly MemberStatusReport[]
+  /** One message for each problem. */
   readonly alarms: readonly string[]
-  /** How many tokens are due, by the members' count. */
+  /** A warning with the number of tokens that expire soon, as counted by the members. */
   readonly warnings?: readonly string[]
 }

@@ -1,28 +1,30 @@
-/** Notices endpoints that belong to different clusters. Each of those may be healthy, and all may have the same id. */
+/** Detects endpoints that belong to different clusters. Each of those clusters may be healthy, and all may have the same cluster id. */
 import type { Status } from '../../../src/client/cluster/status.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 
-/** An alarm, or none. Endpoints that do not answer are reported elsewhere. */
-export async function splitAmong(client: ClusterClient, endpoints: readonly string[]): Promise<readonly string[]> {
-  const answers = await Promise.allSettled(
+/** Queries the endpoints and returns at most one alarm. Endpoints that do not respond are reported elsewhere. */
+export async function checkForSplit(client: ClusterClient, endpoints: readonly string[]): Promise<readonly string[]> {
+  const results = await Promise.allSettled(
     [...new Set(endpoints)].map((endpoint) => client.status({ endpoint, attemptsMax: 1 })),
   )
-  return splitAlarms(answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : [])))
+  return splitAlarms(results.flatMap((result) => (result.status === 'fulfilled' ? result.value : [])))
 }
 
-/** The same for responses that are at hand. */
-export function splitAlarms(seen: readonly Status[]): readonly string[] {
-  const apart = seen.filter((one, at) => seen.slice(0, at).every((earlier) => areApart(one, earlier)))
-  if (apart.length < 2) return []
+/** Returns an alarm if the statuses come from different clusters. */
+export function splitAlarms(statuses: readonly Status[]): readonly string[] {
+  const distinct = statuses.filter((one, at) =>
+    statuses.slice(0, at).every((earlier) => areDifferentClusters(one, earlier)),
+  )
+  if (distinct.length < 2) return []
   return [
-    `${apart.map(({ endpoint }) => endpoint).join(' and ')} are different clusters, each with its own keys and locks. ` +
+    `${distinct.map(({ endpoint }) => endpoint).join(' and ')} are different clusters, each with its own keys and locks. ` +
       'If they should be one, see "Members that run as separate clusters" in docs/init.md',
   ]
 }
 
-function areApart(one: Status, other: Status): boolean {
+function areDifferentClusters(one: Status, other: Status): boolean {
   const differ = (a = '', b = ''): boolean => a !== '' && b !== '' && a !== b
-  // Clusters that came from etcd have no founding id. Two names under one member id still give them away.
-  const isImpostor = one.member.id === other.member.id && differ(one.member.name, other.member.name)
-  return isImpostor || differ(one.clusterId, other.clusterId) || differ(one.founding, other.founding)
+  // Clusters migrated from etcd have no incarnation id. Two names under one member id still reveal the split.
+  const hasNameConflict = one.member.id === other.member.id && differ(one.member.name, other.member.name)
+  return hasNameConflict || differ(one.clusterId, other.clusterId) || differ(one.founding, other.founding)
 }

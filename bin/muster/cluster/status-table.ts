@@ -1,70 +1,78 @@
 /**
- * The table of `muster status`, within 80 columns.
- *
- * Owns: columns, widths, units, colours (on a terminal only, and never where NO_COLOR is set).
+ * Renders the table of `muster status` within 80 columns. Colours are used only on a terminal, and never if NO_COLOR is set.
  */
 import process from 'node:process'
 import { styleText } from 'node:util'
 import { printable } from '../../../src/platform/printable.ts'
-import { group } from '../cli/progress.ts'
-import type { ClusterReport, MemberReport } from './status-report.ts'
+import { formatCount } from '../cli/progress.ts'
+import type { ClusterStatusReport, MemberStatusReport } from './status-report.ts'
 
 export const WIDTH = 80
 const GAP = '  '
 const NAME_CHARS_MIN = 6
-const HEADS = ['NAME', 'ID', 'ROLE', 'RAFT', 'STORE', 'LAG', 'MEMORY', 'DISK'] as const
-/** From here on cells are numbers, and stand to the right. */
-const FIRST_NUMBER = 3
+const HEADERS = ['NAME', 'ID', 'ROLE', 'RAFT', 'STORE', 'LAG', 'MEMORY', 'DISK'] as const
+/** This column and the following ones hold numbers and are right-aligned. */
+const FIRST_NUMERIC_COLUMN = 3
 
-/** The report as lines, each with its end. */
-export function renderStatus(report: ClusterReport): string {
+/** Renders the report. Every line ends with a line feed. */
+export function renderStatus(report: ClusterStatusReport): string {
   const rows = report.members.map(cellsOf)
-  const widths = HEADS.map((head, at) => Math.max(head.length, ...rows.map((cells) => (cells[at] as string).length)))
+  const widths = HEADERS.map((header, at) =>
+    Math.max(header.length, ...rows.map((cells) => (cells[at] as string).length)),
+  )
   const others = widths.slice(1).reduce((sum, width) => sum + GAP.length + width, 0)
   widths[0] = Math.max(NAME_CHARS_MIN, Math.min(widths[0] as number, WIDTH - others))
-  const lines = [headline(report), '', paint('bold', lineOf(HEADS, widths))]
+  const lines = [headline(report), '', colorize('bold', formatRow(HEADERS, widths))]
   rows.forEach((cells, at) => {
-    const { problem, state, id } = report.members[at] as MemberReport
-    const line = lineOf(cells, widths)
+    const { problem, state, id } = report.members[at] as MemberStatusReport
+    const line = formatRow(cells, widths)
     lines.push(
-      problem !== '' && state !== 'notAsked' ? paint('red', line) : id === report.leader ? paint('green', line) : line,
+      problem !== '' && state !== 'notAsked'
+        ? colorize('red', line)
+        : id === report.leader
+          ? colorize('green', line)
+          : line,
     )
   })
   if (report.alarms.length > 0) lines.push('')
-  for (const alarm of report.alarms) lines.push(...wrapped(`! ${printable(alarm)}`).map((line) => paint('red', line)))
+  for (const alarm of report.alarms)
+    lines.push(...wrapText(`! ${printable(alarm)}`).map((line) => colorize('red', line)))
   lines.push(...noteOnRelayed(report))
   return lines.map((line) => `${line}\n`).join('')
 }
 
-/** Clients on this machine cannot use these members either, so it is worth a note. It is no fault of the cluster. */
-function noteOnRelayed({ members }: ClusterReport): readonly string[] {
+/**
+ * Lists running members that cannot be reached from this machine. The cluster is not at fault, but local clients cannot use these members
+ * either.
+ */
+function noteOnRelayed({ members }: ClusterStatusReport): readonly string[] {
   const relayed = members.filter(({ state, connectError }) => state === 'serving' && connectError !== undefined)
   if (relayed.length === 0) return []
   const reporters = members.filter(({ id }) => relayed.some(({ reportedBy }) => reportedBy === id))
   return [
     '',
-    ...wrapped(`Running, as reported by ${namesOf(reporters)}, but not reachable from here:`),
-    ...relayed.flatMap((member) => wrapped(`- ${namesOf([member])}: ${printable(member.connectError ?? '')}`)),
+    ...wrapText(`Running, as reported by ${namesOf(reporters)}, but not reachable from here:`),
+    ...relayed.flatMap((member) => wrapText(`- ${namesOf([member])}: ${printable(member.connectError ?? '')}`)),
   ]
 }
 
-export function namesOf(members: readonly Pick<MemberReport, 'id' | 'name'>[]): string {
+export function namesOf(members: readonly Pick<MemberStatusReport, 'id' | 'name'>[]): string {
   return printable(members.map(({ id, name }) => name || id).join(', '))
 }
 
-function headline({ clusterId, members, leader, term, storeIndex, healthy }: ClusterReport): string {
+function headline({ clusterId, members, leader, term, storeIndex, healthy }: ClusterStatusReport): string {
   const name = members.find(({ id }) => id === leader)?.name ?? leader
   const parts = [
     `cluster ${clusterId === '' ? 'of unknown id' : clusterId}`,
     `leader ${name ?? 'none'}`,
     ...(term === 0 ? [] : [`term ${term}`]),
-    `index ${group(storeIndex)}`,
+    `index ${formatCount(storeIndex)}`,
     healthy ? 'healthy' : 'UNHEALTHY',
   ]
-  return wrapped(printable(parts.join(', '))).join('\n')
+  return wrapText(printable(parts.join(', '))).join('\n')
 }
 
-function cellsOf(member: MemberReport): readonly string[] {
+function cellsOf(member: MemberStatusReport): readonly string[] {
   const { id, name, state, status, healthy, learner, lag, memoryBytes, storageBytes } = member
   const unknown = state === 'notAsked' ? 'not asked' : state
   const role = status === undefined ? unknown : !healthy ? 'unhealthy' : learner ? 'learner' : status.role
@@ -84,17 +92,17 @@ function mebibytes(bytes: number | undefined): string {
   return bytes === undefined ? '-' : `${Math.ceil(bytes / 1024 / 1024)}M`
 }
 
-function lineOf(cells: readonly string[], widths: readonly number[]): string {
-  const shown = cells.map((cell, at) => {
+function formatRow(cells: readonly string[], widths: readonly number[]): string {
+  const padded = cells.map((cell, at) => {
     const width = widths[at] as number
-    if (at >= FIRST_NUMBER) return cell.padStart(width)
+    if (at >= FIRST_NUMERIC_COLUMN) return cell.padStart(width)
     return (cell.length > width ? `${cell.slice(0, width - 1)}…` : cell).padEnd(width)
   })
-  return shown.join(GAP).trimEnd()
+  return padded.join(GAP).trimEnd()
 }
 
-/** Broken at blanks; a word that is longer than a line stays whole. */
-export function wrapped(text: string): readonly string[] {
+/** Wraps text at spaces. A word that is longer than a line is not split. */
+export function wrapText(text: string): readonly string[] {
   const lines: string[] = []
   let line = ''
   for (const word of text.split(' ')) {
@@ -106,6 +114,6 @@ export function wrapped(text: string): readonly string[] {
   return [...lines, line]
 }
 
-export function paint(style: 'bold' | 'red' | 'green', text: string): string {
+export function colorize(style: 'bold' | 'red' | 'green', text: string): string {
   return styleText(style, text, { stream: process.stdout })
 }

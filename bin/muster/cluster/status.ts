@@ -1,10 +1,11 @@
 /**
- * `muster status`: how every member is, by its own account.
+ * `muster status`: shows the state of every member, as the members report it.
  *
- * Owns: flags, output and exit status. Leaves to others: finding the state of each member (status-members), what counts as an alarm
- * (status-alarms), the table (status-table), and what needs attention beyond the members (status-attention).
+ * This file has the flags, output and exit status. `status-members.ts` determines the state of each member, `status-alarms.ts` derives the
+ * alarms, `status-table.ts` renders the table, and `status-attention.ts` adds the "Needs attention" list.
  *
- * Works in part against etcd, which tells less: no term without a key, no memory of a member that hides its metrics.
+ * It partly works against etcd, which reports less: the term only in responses about keys, and memory only if the member exposes its
+ * metrics.
  */
 
 import process from 'node:process'
@@ -13,22 +14,22 @@ import { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { NodeHttpTransport } from '../../../src/client/transport/node-http-transport.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
-import { PublishedUrls } from '../cli/endpoints.ts'
-import { failureText, say } from '../cli/exit.ts'
+import { AdvertisedUrlFilter } from '../cli/endpoints.ts'
+import { formatError, printNotice } from '../cli/exit.ts'
 import { examples } from '../etcdctl/command.ts'
-import { reportOn } from './status-alarms.ts'
-import { attentionIn, renderAttention } from './status-attention.ts'
+import { buildReport } from './status-alarms.ts'
+import { fetchAttention, renderAttention } from './status-attention.ts'
 import { renderClients } from './status-clients.ts'
 import { surveyMembers } from './status-members.ts'
 import { renderStatus } from './status-table.ts'
 
 const TIMEOUT_MS_DEFAULT = 2_000
 
-/** Exit statuses, as those of `muster cluster-health`. */
-const EXIT = { healthy: 0, wrong: 1, noConnection: 2, unhealthy: 5 } as const
+/** The same exit statuses as `muster cluster-health`. */
+const EXIT = { healthy: 0, error: 1, noConnection: 2, unhealthy: 5 } as const
 
-/** Nobody could be asked. */
-const UNASKED: ReadonlySet<unknown> = new Set(['MUSTER_CLIENT_UNREACHABLE', 'MUSTER_CLIENT_TIMEOUT'])
+/** Client error codes which mean that no member responded. */
+const NO_RESPONSE_CODES: ReadonlySet<unknown> = new Set(['MUSTER_CLIENT_UNREACHABLE', 'MUSTER_CLIENT_TIMEOUT'])
 
 interface StatusFlags extends ConnectionFlags {
   readonly json?: boolean
@@ -48,7 +49,6 @@ and the exit status are about the members alone.
 Exit status: 0 healthy; 5 unhealthy (the lines below the table say why); 2 no member answers; 1 any other error.
 ${examples('status', 'status --endpoints http://10.0.0.1:2379 --json', 'status >/dev/null || page-somebody')}`
 
-/** Adds the command. */
 export function addStatus(program: Command): void {
   const command = program
     .command('status')
@@ -66,15 +66,15 @@ async function run(flags: StatusFlags): Promise<number> {
     const options = {
       timeoutMs: TIMEOUT_MS_DEFAULT,
       ...(await connectionOf(flags)),
-      // The report itself names the URLs that lead to another cluster.
+      // Suppress the client's warnings. The report already names the URLs that lead to another cluster.
       logger: { debug: () => {}, warn: () => {} },
       syncMs: 0,
       retry: { attemptsMax: 3 },
     }
     await using client = new ClusterClient(options, (settings) => new NodeHttpTransport(settings))
-    const published = flags.sync === false ? undefined : new PublishedUrls(client.endpoints)
-    const report = reportOn(await surveyMembers(client, published))
-    const attention = await attentionIn(client, report)
+    const urlFilter = flags.sync === false ? undefined : new AdvertisedUrlFilter(client.endpoints)
+    const report = buildReport(await surveyMembers(client, urlFilter))
+    const attention = await fetchAttention(client, report)
     const asJson = flags.json === true || flags.output === 'json'
     process.stdout.write(
       asJson
@@ -84,7 +84,7 @@ async function run(flags: StatusFlags): Promise<number> {
     return report.healthy ? EXIT.healthy : EXIT.unhealthy
   } catch (error) {
     if (!(error instanceof Error) || error instanceof TypeError) throw error
-    say(failureText(error))
-    return error instanceof ClientError && UNASKED.has(error.code) ? EXIT.noConnection : EXIT.wrong
+    printNotice(formatError(error))
+    return error instanceof ClientError && NO_RESPONSE_CODES.has(error.code) ? EXIT.noConnection : EXIT.error
   }
 }

@@ -1,7 +1,6 @@
 /**
- * `muster completion`: what the shells need to complete the tool's words, made from the table of commands itself.
- *
- * Owns: the command, and the list of words that each script is made of. Leaves to others: the scripts (scripts).
+ * `muster completion`: prints a shell completion script. This file collects the commands and options from commander, and `scripts.ts`
+ * generates the scripts.
  */
 import process from 'node:process'
 import { Argument, type Command, type Option } from 'commander'
@@ -15,42 +14,46 @@ Fish:  muster completion fish >~/.config/fish/completions/muster.fish
 ${examples('completion bash', 'completion bash etcdctl')}
 The second one is for alias etcdctl=muster.`
 
-/** Adds the command. @param readAll adds every other command to the program, for the scripts are about them. */
-export function addCompletion(program: Command, readAll: () => Promise<Command>): void {
+/** @param loadFullProgram Returns a program with all commands loaded, which the scripts are generated from. */
+export function addCompletion(program: Command, loadFullProgram: () => Promise<Command>): void {
   program
     .command('completion')
     .description('print a completion script for bash, zsh or fish')
     .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(Object.keys(SCRIPTS)))
-    .argument('[name]', 'the name under which the tool is called', nameOf, 'muster')
+    .argument('[name]', 'the name under which the tool is called', parseProgramName, 'muster')
     .addHelpText('after', HELP)
     .action(async (shell: keyof typeof SCRIPTS, name: string) => {
-      process.stdout.write(SCRIPTS[shell](completedCommands(await readAll()), name))
+      process.stdout.write(SCRIPTS[shell](completedCommands(await loadFullProgram()), name))
     })
 }
 
-function nameOf(text: string): string {
+function parseProgramName(text: string): string {
   if (/^[\w.-]+$/.test(text)) return text
   throw new Error(`a command's name has letters, digits, ".", "_" and "-" only, found ${JSON.stringify(text)}`)
 }
 
-/** Every command below a program, and the program. */
+/** Lists the program itself and all its commands, recursively. */
 function completedCommands(program: Command): readonly CompletedCommand[] {
-  const shared = shown(program)
+  const shared = visibleOptions(program)
   const found: CompletedCommand[] = []
   const visit = (command: Command, path: string): void => {
-    const own = command === program ? [] : shown(command)
-    const names = new Set(own.flatMap(({ names: taken }) => taken))
+    const own = command === program ? [] : visibleOptions(command)
+    const names = new Set(own.flatMap(({ names: ownNames }) => ownNames))
     found.push({
       path,
       description: command.description(),
-      commands: command.commands.map((below) => ({ name: below.name(), description: below.description() })),
+      commands: command.commands.map((subcommand) => ({
+        name: subcommand.name(),
+        description: subcommand.description(),
+      })),
       options: [
         ...own,
-        ...shared.filter(({ names: general }) => !general.some((name) => names.has(name))),
+        ...shared.filter(({ names: globalNames }) => !globalNames.some((name) => names.has(name))),
         HELP_OPTION,
       ],
     })
-    for (const below of command.commands) visit(below, path === '' ? below.name() : `${path} ${below.name()}`)
+    for (const subcommand of command.commands)
+      visit(subcommand, path === '' ? subcommand.name() : `${path} ${subcommand.name()}`)
   }
   visit(program, '')
   return found
@@ -58,7 +61,7 @@ function completedCommands(program: Command): readonly CompletedCommand[] {
 
 const HELP_OPTION: CompletedOption = { names: ['-h', '--help'], description: 'show help', value: 'none', formats: '' }
 
-function shown(command: Command): readonly CompletedOption[] {
+function visibleOptions(command: Command): readonly CompletedOption[] {
   return command.options.filter(({ hidden }) => !hidden).map(optionOf)
 }
 
@@ -66,7 +69,7 @@ function optionOf(option: Option): CompletedOption {
   const names = [option.short, option.long].filter((name) => name !== undefined)
   const value = valueOfOption(option)
   const { description } = option
-  // The description lists them: "table, json or env (default: table)".
+  // The option's description lists the formats, as in "table, json or env (default: table)".
   const formats = value === 'format' ? description.replace(/ \(.*/, '').replace(/,| or/g, '') : ''
   return { names, description, value, formats }
 }

@@ -1,52 +1,50 @@
 /**
- * Completion scripts for bash, zsh and fish.
- *
- * Owns: the three languages. Leaves to others: which words there are (completion).
+ * Generates completion scripts for bash, zsh and fish from the commands and options that `completion.ts` collects.
  */
 
-/** One command, or the program itself, whose path is empty. */
+/** One command, or the program itself, which has an empty path. */
 export interface CompletedCommand {
   /** For example `member list`. */
   readonly path: string
   readonly description: string
-  readonly commands: readonly Named[]
+  readonly commands: readonly CompletedSubcommand[]
   readonly options: readonly CompletedOption[]
 }
 
-export interface Named {
+export interface CompletedSubcommand {
   readonly name: string
   readonly description: string
 }
 
 export interface CompletedOption {
-  /** With their dashes; the short one first. */
+  /** The names with their dashes. The short name comes first. */
   readonly names: readonly string[]
   readonly description: string
   readonly value: 'none' | 'any' | 'file' | 'format'
-  /** Those that it takes, with blanks; empty for all but a format. */
+  /** The accepted formats, separated by spaces. Empty unless `value` is `format`. */
   readonly formats: string
 }
 
-/** A script by shell. `name` is what the tool is called there. */
+/** The script generator for each shell. Its `name` argument is the name under which the CLI is invoked. */
 export const SCRIPTS = { bash, zsh, fish } as const
 
 function bash(commands: readonly CompletedCommand[], name: string): string {
-  const own = `_${name.replace(/\W/g, '_')}_complete`
-  const cases = commands.map(({ path, commands: below, options }) => {
-    const words = [...below.map((command) => command.name), ...longNames(options)].join(' ')
-    return `    ${quoted(path)}) words=${quoted(words)} ;;`
+  const functionName = `_${name.replace(/\W/g, '_')}_complete`
+  const cases = commands.map(({ path, commands: subcommands, options }) => {
+    const words = [...subcommands.map((command) => command.name), ...longNames(options)].join(' ')
+    return `    ${shellQuote(path)}) words=${shellQuote(words)} ;;`
   })
-  const paths = commands.filter(({ path }) => path !== '').map(({ path }) => quoted(path))
-  const valued = valuedNames(commands)
+  const paths = commands.filter(({ path }) => path !== '').map(({ path }) => shellQuote(path))
+  const valueOptions = namesOfValueOptions(commands)
   return `# Completes ${name} in bash. Made by: muster completion bash
-${own}() {
+${functionName}() {
   local current=\${COMP_WORDS[COMP_CWORD]} before=\${COMP_WORDS[COMP_CWORD-1]} path='' words='' word at skip=''
   for ((at = 1; at < COMP_CWORD; at++)); do
     word=\${COMP_WORDS[at]}
     if [[ -n $skip ]]; then skip=''; continue; fi
     [[ $word == -- ]] && return
     case $word in
-    ${valued.join('|')}) skip=1 ;;
+    ${valueOptions.join('|')}) skip=1 ;;
     -*) ;;
     *)
       case "\${path:+$path }$word" in
@@ -62,37 +60,37 @@ ${formatCases(commands).join('\n')}
       esac
       ;;&
     ${filePatterns(commands).join('|')}) COMPREPLY=($(compgen -f -- "$current")); return ;;
-    ${valued.join('|')}) return ;;
+    ${valueOptions.join('|')}) return ;;
   esac
   case $path in
 ${cases.join('\n')}
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
 }
-complete -o default -F ${own} ${name}
+complete -o default -F ${functionName} ${name}
 `
 }
 
 function zsh(commands: readonly CompletedCommand[], name: string): string {
-  const own = `_${name.replace(/\W/g, '_')}`
-  const cases = commands.map(({ path, commands: below, options }) => {
-    const words = below.map((command) => quoted(`${command.name}:${command.description}`)).join(' ')
-    const specs = options.flatMap((option) => option.names.map((flag) => quoted(zshSpec(flag, option))))
-    return `    ${quoted(path)})
+  const functionName = `_${name.replace(/\W/g, '_')}`
+  const cases = commands.map(({ path, commands: subcommands, options }) => {
+    const words = subcommands.map((command) => shellQuote(`${command.name}:${command.description}`)).join(' ')
+    const specs = options.flatMap((option) => option.names.map((flag) => shellQuote(zshSpec(flag, option))))
+    return `    ${shellQuote(path)})
       commands=(${words})
       options=(${specs.join(' ')})
       ;;`
   })
-  const paths = commands.filter(({ path }) => path !== '').map(({ path }) => quoted(path))
+  const paths = commands.filter(({ path }) => path !== '').map(({ path }) => shellQuote(path))
   return `#compdef ${name}
 # Completes ${name} in zsh. Made by: muster completion zsh
-${own}() {
+${functionName}() {
   local -a commands options
   local path_='' word skip=''
   for word in \${words[2,CURRENT-1]}; do
     if [[ -n $skip ]]; then skip=''; continue; fi
     case $word in
-    ${valuedNames(commands).join('|')}) skip=1; continue ;;
+    ${namesOfValueOptions(commands).join('|')}) skip=1; continue ;;
     esac
     case "\${path_:+$path_ }$word" in
     ${paths.join('|')}) path_="\${path_:+$path_ }$word" ;;
@@ -107,7 +105,7 @@ ${cases.join('\n')}
     _arguments -S $options '*:argument:_files'
   fi
 }
-if [[ $funcstack[1] == ${own} ]]; then ${own} "$@"; else compdef ${own} ${name}; fi
+if [[ $funcstack[1] == ${functionName} ]]; then ${functionName} "$@"; else compdef ${functionName} ${name}; fi
 `
 }
 
@@ -118,57 +116,59 @@ function zshSpec(flag: string, { description, value, formats }: CompletedOption)
 }
 
 function fish(commands: readonly CompletedCommand[], name: string): string {
-  const lines = commands.flatMap(({ path, commands: below, options }) => {
-    const when = path === '' ? '__fish_use_subcommand' : path.split(' ').map(seen).join('; and ')
+  const lines = commands.flatMap(({ path, commands: subcommands, options }) => {
+    const when = path === '' ? '__fish_use_subcommand' : path.split(' ').map(fishSeenCondition).join('; and ')
     const inGroup =
-      path === '' ? when : `${when}; and not __fish_seen_subcommand_from ${below.map((one) => one.name).join(' ')}`
+      path === ''
+        ? when
+        : `${when}; and not __fish_seen_subcommand_from ${subcommands.map((one) => one.name).join(' ')}`
     return [
-      ...below.map(
+      ...subcommands.map(
         (command) =>
-          `complete -c ${name} -f -n ${quoted(inGroup)} -a ${command.name} -d ${quoted(command.description)}`,
+          `complete -c ${name} -f -n ${shellQuote(inGroup)} -a ${command.name} -d ${shellQuote(command.description)}`,
       ),
-      ...options.map((option) => `complete -c ${name} -n ${quoted(when)} ${fishOption(option)}`),
+      ...options.map((option) => `complete -c ${name} -n ${shellQuote(when)} ${fishOption(option)}`),
     ]
   })
   return `# Completes ${name} in fish. Made by: muster completion fish\n${lines.join('\n')}\n`
 }
 
-function seen(word: string): string {
+function fishSeenCondition(word: string): string {
   return `__fish_seen_subcommand_from ${word}`
 }
 
 function fishOption({ names, description, value, formats }: CompletedOption): string {
   const flags = names.map((name) => (name.startsWith('--') ? `-l ${name.slice(2)}` : `-s ${name.slice(1)}`)).join(' ')
-  const argument = { none: '', any: ' -x', file: ' -r -F', format: ` -x -a ${quoted(formats)}` }[value]
-  return `${flags}${argument} -d ${quoted(description)}`
+  const argument = { none: '', any: ' -x', file: ' -r -F', format: ` -x -a ${shellQuote(formats)}` }[value]
+  return `${flags}${argument} -d ${shellQuote(description)}`
 }
 
-/** For bash: which formats the commands take. */
+/** The bash `case` branches that complete each command's output formats. */
 function formatCases(commands: readonly CompletedCommand[]): readonly string[] {
   return commands.flatMap(({ path, options }) => {
     const formats = options.find(({ value }) => value === 'format')?.formats
     if (formats === undefined) return []
-    return [`      ${quoted(path)}) COMPREPLY=($(compgen -W ${quoted(formats)} -- "$current")); return ;;`]
+    return [`      ${shellQuote(path)}) COMPREPLY=($(compgen -W ${shellQuote(formats)} -- "$current")); return ;;`]
   })
 }
 
-/** Every name of an option that is followed by a value. */
-function valuedNames(commands: readonly CompletedCommand[]): readonly string[] {
-  const valued = commands.flatMap(({ options }) => options.filter(({ value }) => value !== 'none'))
-  return [...new Set(valued.flatMap(({ names }) => names))]
+/** Returns all names of the options that take a value. */
+function namesOfValueOptions(commands: readonly CompletedCommand[]): readonly string[] {
+  const valueOptions = commands.flatMap(({ options }) => options.filter(({ value }) => value !== 'none'))
+  return [...new Set(valueOptions.flatMap(({ names }) => names))]
 }
 
 function longNames(options: readonly CompletedOption[]): readonly string[] {
   return options.map(({ names }) => names.at(-1) as string)
 }
 
-/** Options that are a file wherever they stand, but `--output`, which is one in `export` only. */
+/** Returns the names of the options that take a file. `--output` takes one only in `export`. */
 function filePatterns(commands: readonly CompletedCommand[]): readonly string[] {
   const files = commands.flatMap(({ options }) => options.filter(({ value }) => value === 'file'))
   return [...new Set(files.flatMap(({ names }) => names))]
 }
 
-/** For all three shells: nothing in it has a meaning. Fish knows backslashes between quotes, so none is left. */
-function quoted(text: string): string {
+/** Quotes text for all three shells. Backslashes are replaced, because fish interprets them even inside single quotes. */
+function shellQuote(text: string): string {
   return `'${text.replaceAll("'", '’').replaceAll('\\', '/')}'`
 }

@@ -1,7 +1,7 @@
 /**
- * `muster apply`: brings a file into the store, in one transaction.
+ * `muster apply`: writes a configuration file to the store in one transaction.
  *
- * Owns: its flags, the question on a terminal, exit status. Leaves to others: the work (`src/agents/apply/`).
+ * This file has the flags, the confirmation prompt and the exit status. Comparing and writing are in `src/agents/apply/`.
  */
 
 import { basename } from 'node:path'
@@ -12,21 +12,24 @@ import { DIALECTS, FORMATS, readSource, type SourceOptions } from '../../../src/
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { keyPath } from '../cli/connection.ts'
-import { EXIT, say } from '../cli/exit.ts'
+import { EXIT, printNotice } from '../cli/exit.ts'
 import { differenceLines } from './difference-text.ts'
-import { addWaitOptions, RolloutWait, type WaitFlags } from './rollout-wait.ts'
-import { agrees, canAsk, counted, historyCommand, print, ROLLOUT_FAILED, withClient } from './run.ts'
+import { addWaitOptions, RolloutWait, type RolloutWaitFlags } from './rollout-wait.ts'
+import { confirm, historyCommand, isInteractive, pluralize, printLines, ROLLOUT_FAILED, withClient } from './shared.ts'
 import { addValuesOptions } from './values-option.ts'
 
-interface ApplyFlags extends Pick<SourceOptions, 'prefix' | 'format' | 'documents'>, WaitFlags {
+interface ApplyFlags extends Pick<SourceOptions, 'prefix' | 'format' | 'documents'>, RolloutWaitFlags {
   readonly prune?: boolean
   readonly dryRun?: boolean
   readonly yes?: boolean
   readonly note?: string
 }
 
-/** Keys that a group follows may change all the time. After so many lost races, it writes beside the others. */
-const RACES_MAX = 5
+/**
+ * The keys that a rollout group follows may change constantly. After this many conflicts, the change is written without guarding against
+ * concurrent rollouts.
+ */
+const CONFLICTS_MAX = 5
 
 const HELP = `
 FILE is YAML, JSON, TOML, .env or properties, or a directory whose files become keys. It may also be a recursive v2
@@ -45,7 +48,6 @@ Examples:
   muster apply base.yaml prod.yaml --prefix /app --wait --revert-on-failure
   muster apply .env --prefix /app --note "release 2.4"`
 
-/** Adds the command. */
 export function addApply(program: Command): void {
   const command = program
     .command('apply')
@@ -61,7 +63,7 @@ export function addApply(program: Command): void {
     .option(
       '--documents <LIST>',
       'which documents of a YAML or properties file to take and merge: 2, or 1,3, or all',
-      documentsOf,
+      parseDocumentsFlag,
     )
     .option('--prune', 'also remove the keys that the file lacks, unless they have a TTL')
     .option('--dry-run', 'only show the difference')
@@ -73,30 +75,30 @@ export function addApply(program: Command): void {
   addWaitOptions(command).option('--revert-on-failure', 'like --wait, and revert the change if a copy refuses it')
 }
 
-function documentsOf(text: string): SourceOptions['documents'] {
+function parseDocumentsFlag(text: string): SourceOptions['documents'] {
   if (text === 'all') return text
   if (/^[1-9]\d*(,[1-9]\d*)*$/.test(text)) return text.split(',').map(Number)
   throw new InvalidArgumentError('Expected numbers from 1 on, such as 2 or 1,3, or all.')
 }
 
 async function run(client: ClusterClient, files: readonly string[], flags: ApplyFlags): Promise<number> {
-  const wanted = readSource(files, { ...flags, hidesValues: !flags.values, warn: say })
+  const wanted = readSource(files, { ...flags, hidesValues: !flags.values, warn: printNotice })
   const prune = flags.prune === true
   if (prune && flags.prefix === undefined)
     throw new ConfigError('MUSTER_CONFIG_MISFIT', '--prune needs --prefix, which says where to prune')
   const wait = new RolloutWait(client, flags)
-  for (let races = 0; ; races += 1) {
+  for (let conflicts = 0; ; conflicts += 1) {
     let comparison = await compare(client, wanted, prune)
-    if (wait.isWanted && flags.dryRun !== true) {
-      const guards = await wait.before(comparison)
+    if (wait.isEnabled && flags.dryRun !== true) {
+      const guards = await wait.waitBeforeWrite(comparison)
       if (guards === undefined) return ROLLOUT_FAILED
-      comparison = { ...(await compare(client, wanted, prune)), guards: races < RACES_MAX ? guards : [] }
+      comparison = { ...(await compare(client, wanted, prune)), guards: conflicts < CONFLICTS_MAX ? guards : [] }
     }
     try {
       return await write(client, comparison, files, flags, wait)
     } catch (error) {
       if (!(error instanceof GuardFailedError)) throw error
-      print(['Another change came first. Comparing again.'])
+      printLines(['Another change came first. Comparing again.'])
     }
   }
 }
@@ -112,26 +114,27 @@ async function write(
   const { differences, emptied, extraCount, lacksOnlyShape } = comparison.plan
   const note = flags.note ?? ['apply', ...files.filter((file) => file !== '-').map((file) => basename(file))].join(' ')
   const isSame = differences.length === 0 || lacksOnlyShape
-  if (!isSame) print(differenceLines(differences, flags.values))
-  if (extraCount > 0) print([`Only in the store: ${counted(extraCount, 'key')}. --prune removes such keys.`])
+  if (!isSame) printLines(differenceLines(differences, flags.values))
+  if (extraCount > 0) printLines([`Only in the store: ${pluralize(extraCount, 'key')}. --prune removes such keys.`])
   if (isSame) {
-    print([`Nothing to change in ${prefix}.`])
+    printLines([`Nothing to change in ${prefix}.`])
     if (flags.dryRun === true) return EXIT.done
-    if ((await apply(client, comparison, note, say)) !== undefined) {
-      if (differences.length > 0) print(['Recorded its lists, order and types.'])
-      if (emptied.length > 0) print(['Removed its empty directories.'])
+    if ((await apply(client, comparison, note, printNotice)) !== undefined) {
+      if (differences.length > 0) printLines(['Recorded its lists, order and types.'])
+      if (emptied.length > 0) printLines(['Removed its empty directories.'])
     }
-    return wait.after(comparison, undefined)
+    return wait.waitAfterWrite(comparison, undefined)
   }
-  const amount = `${counted(differences.length, 'change')} to ${prefix}`
+  const summary = `${pluralize(differences.length, 'change')} to ${prefix}`
   if (flags.dryRun === true) {
-    print([`Would make ${amount}.`])
+    printLines([`Would make ${summary}.`])
     return EXIT.differs
   }
-  if (flags.yes !== true && !files.includes('-') && canAsk() && !(await agrees(`Make ${amount}?`))) return EXIT.failed
-  const made = await apply(client, comparison, note, say)
-  print([
-    `Made ${amount}. ${made === undefined ? `For its index, see ${historyCommand(prefix)}` : `To take that back: muster revert ${made.index}`}`,
+  if (flags.yes !== true && !files.includes('-') && isInteractive() && !(await confirm(`Make ${summary}?`)))
+    return EXIT.failed
+  const result = await apply(client, comparison, note, printNotice)
+  printLines([
+    `Made ${summary}. ${result === undefined ? `For its index, see ${historyCommand(prefix)}` : `To take that back: muster revert ${result.index}`}`,
   ])
-  return wait.after(comparison, made)
+  return wait.waitAfterWrite(comparison, result)
 }

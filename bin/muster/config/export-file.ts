@@ -1,4 +1,4 @@
-/** `muster export --format`: a prefix as a file that `muster apply` reads. */
+/** `muster export --format`: writes the keys under a prefix as a file that `muster apply` can read. */
 
 import { stat, writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
@@ -13,9 +13,9 @@ import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { walk } from '../../../src/document/node.ts'
 import { DraftFile } from '../../../src/platform/replace-file.ts'
 import { readBytesAsync } from '../../../src/platform/text-file.ts'
-import { EXIT, say } from '../cli/exit.ts'
+import { EXIT, printNotice } from '../cli/exit.ts'
 import { write } from '../cli/output.ts'
-import { counted, withClient } from './run.ts'
+import { pluralize, withClient } from './shared.ts'
 
 interface ExportFileFlags {
   readonly prefix: string
@@ -36,26 +36,30 @@ export function exportFile(command: Command, format: ExportFormat, flags: Export
     else if (isStream(output)) await writeFile(output, text)
     else await save(output, text, document.children.length === 0)
     const expiring = [...stored.keys.values()].filter(({ expires, value }) => expires && value !== undefined).length
-    if (expiring > 0) say(`left out: ${counted(expiring, 'key')} with a TTL`)
+    if (expiring > 0) printNotice(`left out: ${pluralize(expiring, 'key')} with a TTL`)
     if (format === 'toml' && [...walk(document, prefix)].some(([, { type }]) => type === 'null'))
-      say('TOML has no null: such values are written as text')
-    const odd = format === 'env' ? document.children.find(({ name }) => !SHELL_NAME.test(name)) : undefined
-    if (odd !== undefined) say(`a shell cannot set a variable named "${odd.name}"; muster env translates such names`)
+      printNotice('TOML has no null: such values are written as text')
+    const invalidVariable = format === 'env' ? document.children.find(({ name }) => !SHELL_NAME.test(name)) : undefined
+    if (invalidVariable !== undefined)
+      printNotice(`a shell cannot set a variable named "${invalidVariable.name}"; muster env translates such names`)
     return EXIT.done
   })
 }
 
-/** These formats do not say which cluster a file is from. So only an empty document shows that the keys may be lost. */
+/**
+ * Keeps the previous file if the new export is empty. These formats do not record the cluster, so an empty document is the only sign that
+ * keys may have been lost.
+ */
 async function save(file: string, text: string, isEmpty: boolean): Promise<void> {
   await using draft = await DraftFile.open(file)
   await draft.file.writeFile(text)
   const former = await commitCopy(draft, async (path) =>
-    isEmpty && !(await holds(path, text)) ? 'the new export has no keys' : undefined,
+    isEmpty && !(await fileEquals(path, text)) ? 'the new export has no keys' : undefined,
   )
-  if (former !== undefined) say(formerCopyText(former))
+  if (former !== undefined) printNotice(formerCopyText(former))
 }
 
-async function holds(path: string, text: string): Promise<boolean> {
+async function fileEquals(path: string, text: string): Promise<boolean> {
   const bytes = Buffer.from(text)
   return (await stat(path)).size === bytes.length && bytes.equals(await readBytesAsync(path, bytes.length))
 }

@@ -1,4 +1,4 @@
-/** The name of a group on a command line. It becomes a directory that listings have to show. */
+/** Validates the name of a rollout group. The name becomes a directory, which must not be hidden in listings. */
 import { InvalidArgumentError } from 'commander'
 
 const GROUP_NAME = /^[A-Za-z0-9][\w.-]{0,99}$/
@@ -10,14 +10,14 @@ export function groupName(text: string): string {
   )
 }
 
-/** The one that `muster service add` allows. */
+/** Returns the rollout group that `muster service add` grants the service access to. */
 export function groupOfService(name: string): string {
   const group = serviceUser(name)
   if (GROUP_NAME.test(group)) return group
   throw new Error(`"${name}" cannot be the name of a rollout group: give one with --group`)
 }
 
-/** The name of a service's user and of its rollout group. Neither may have a slash. */
+/** Returns the name of a service's user and of its rollout group. Neither may contain a slash. */
 export function serviceUser(name: string): string {
   return name.replaceAll('/', '.')
 }

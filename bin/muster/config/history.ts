@@ -1,7 +1,7 @@
 /**
- * `muster history` and `muster revert`: who changed what and when, and the way back.
+ * `muster history` shows who changed which keys and when. `muster revert` undoes a change.
  *
- * Owns: their flags and their output. Leaves to others: finding the changes and taking them back (the member).
+ * This file has their flags and output. The member looks up the changes and performs the revert.
  */
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -15,10 +15,10 @@ import { indexOf } from '../../../src/client/watch/watch.ts'
 import { isShapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
-import { EXIT, say } from '../cli/exit.ts'
+import { EXIT, printNotice } from '../cli/exit.ts'
 import { differenceLines } from './difference-text.ts'
-import { addWaitOptions, RolloutWait, type WaitFlags } from './rollout-wait.ts'
-import { agrees, canAsk, counted, print, timeText, withClient } from './run.ts'
+import { addWaitOptions, RolloutWait, type RolloutWaitFlags } from './rollout-wait.ts'
+import { confirm, formatTime, isInteractive, pluralize, printLines, withClient } from './shared.ts'
 import { addValuesOptions } from './values-option.ts'
 
 const PAGE_EVENTS_MAX = 1000
@@ -30,7 +30,7 @@ interface HistoryFlags {
   readonly json?: boolean
 }
 
-interface RevertFlags extends WaitFlags {
+interface RevertFlags extends RolloutWaitFlags {
   readonly dryRun?: boolean
   readonly yes?: boolean
   readonly note?: string
@@ -57,7 +57,6 @@ Examples:
   muster revert /app --yes --wait
   muster revert /app --dry-run`
 
-/** Adds both commands. */
 export function addHistoryCommands(program: Command): void {
   const history = program
     .command('history')
@@ -68,7 +67,7 @@ export function addHistoryCommands(program: Command): void {
     .option('--no-values', 'show only the names of keys')
     .option('--json', 'print one line of JSON for each event')
     .addHelpText('after', HISTORY_HELP)
-    .action((key: string, flags: HistoryFlags) => withClient(history, (client) => show(client, key, flags)))
+    .action((key: string, flags: HistoryFlags) => withClient(history, (client) => showHistory(client, key, flags)))
   const revert = program
     .command('revert')
     .description('undo a change or a transaction')
@@ -77,8 +76,8 @@ export function addHistoryCommands(program: Command): void {
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--note <TEXT>', 'note for the history')
     .addHelpText('after', REVERT_HELP)
-    .action((what: number | string, flags: RevertFlags) =>
-      withClient(revert, (client) => takeBack(client, what, flags)),
+    .action((target: number | string, flags: RevertFlags) =>
+      withClient(revert, (client) => revertChange(client, target, flags)),
     )
   addValuesOptions(revert)
   addWaitOptions(revert)
@@ -90,24 +89,24 @@ function indexOrPath(text: string): number | string {
   throw new InvalidArgumentError('Expected an index such as 42, or a path such as /app.')
 }
 
-async function show(client: Keys, key: string, flags: HistoryFlags): Promise<number> {
+async function showHistory(client: Keys, key: string, flags: HistoryFlags): Promise<number> {
   let count = 0
   for await (const change of changesOf(client, key, flags.before)) {
     if (count === flags.limit) {
-      say(`there are older ones: --before ${indexOf(change.at(-1) as ChangeJson) + 1}`)
+      printNotice(`there are older ones: --before ${indexOf(change.at(-1) as ChangeJson) + 1}`)
       break
     }
     if (flags.json === true)
-      print(change.toReversed().map((event) => JSON.stringify(event, flags.values ? undefined : withoutValue)))
+      printLines(change.toReversed().map((event) => JSON.stringify(event, flags.values ? undefined : withoutValue)))
     else
-      print([
+      printLines([
         ...(count > 0 ? [''] : []),
-        headOf(change[0] as ChangeJson),
-        ...linesOf(change, flags.values).map((line) => `  ${line}`),
+        formatHeader(change[0] as ChangeJson),
+        ...formatEvents(change, flags.values).map((line) => `  ${line}`),
       ])
     count += 1
   }
-  if (count === 0) say(`the history has no change of ${key}`)
+  if (count === 0) printNotice(`the history has no change of ${key}`)
   return EXIT.done
 }
 
@@ -115,7 +114,7 @@ function withoutValue(name: string, field: unknown): unknown {
   return name === 'value' ? undefined : field
 }
 
-/** The events of one change or transaction at a time, in their order. The newest change comes first. */
+/** Yields the events of one change or transaction at a time, newest change first. The events within a change are in their original order. */
 async function* changesOf(
   client: Keys,
   key: string,
@@ -137,19 +136,19 @@ async function* changesOf(
   if (change.length > 0) yield change.reverse()
 }
 
-function headOf(event: ChangeJson): string {
+function formatHeader(event: ChangeJson): string {
   const { time, author, transaction, action } = event
   const { firstIndex = indexOf(event), lastIndex = firstIndex, note } = transaction ?? {}
   const parts = [
     firstIndex === lastIndex ? `${firstIndex}` : `${firstIndex}-${lastIndex}`,
-    time === undefined ? 'time unknown' : timeText(time),
+    time === undefined ? 'time unknown' : formatTime(time),
     author ?? (action === 'expire' ? 'expired' : 'author unknown'),
     note === undefined ? undefined : `"${note}"`,
   ]
   return printable(parts.filter((part) => part !== undefined).join('  '))
 }
 
-function linesOf(events: readonly ChangeJson[], showsValues: boolean): readonly string[] {
+function formatEvents(events: readonly ChangeJson[], showsValues: boolean): readonly string[] {
   const differences = events.flatMap((event): KeyDifference[] => {
     const { node, prevNode, removed = [] } = event
     const kind = isRemoval(event) ? 'removed' : prevNode === undefined ? 'added' : 'changed'
@@ -160,33 +159,33 @@ function linesOf(events: readonly ChangeJson[], showsValues: boolean): readonly 
   return differenceLines(differences, showsValues)
 }
 
-async function takeBack(client: ClusterClient, what: number | string, flags: RevertFlags): Promise<number> {
-  const index = typeof what === 'number' ? what : await showNewest(client, what)
-  const asks = typeof what === 'string' && flags.yes !== true && canAsk()
-  if (flags.dryRun === true || asks) {
+async function revertChange(client: ClusterClient, target: number | string, flags: RevertFlags): Promise<number> {
+  const index = typeof target === 'number' ? target : await showNewest(client, target)
+  const shouldConfirm = typeof target === 'string' && flags.yes !== true && isInteractive()
+  if (flags.dryRun === true || shouldConfirm) {
     const differences = (await client.planRevert(index)).map(({ action, key, value, prevValue }): KeyDifference => {
       const kind = action === 'delete' ? 'removed' : prevValue === undefined ? 'added' : 'changed'
       return { key, kind, before: prevValue, after: value }
     })
-    print(differenceLines(differences, flags.values))
-    const amount = counted(differences.filter(({ key }) => !isShapeKey(key)).length || 1, 'change')
+    printLines(differenceLines(differences, flags.values))
+    const summary = pluralize(differences.filter(({ key }) => !isShapeKey(key)).length || 1, 'change')
     if (flags.dryRun === true) {
-      print([`Would make ${amount}.`])
+      printLines([`Would make ${summary}.`])
       return EXIT.done
     }
-    if (!(await agrees(`Make ${amount}?`))) return EXIT.failed
+    if (!(await confirm(`Make ${summary}?`))) return EXIT.failed
   }
-  const made = await client.revert(index, { note: flags.note })
-  if (!asks) print(linesOf(made.events, flags.values))
-  print([`Took back the change at index ${index}. To have it again: muster revert ${made.index}`])
-  return new RolloutWait(client, flags).afterRevert(made)
+  const result = await client.revert(index, { note: flags.note })
+  if (!shouldConfirm) printLines(formatEvents(result.events, flags.values))
+  printLines([`Took back the change at index ${index}. To have it again: muster revert ${result.index}`])
+  return new RolloutWait(client, flags).waitAfterRevert(result)
 }
 
 async function showNewest(client: Keys, path: string): Promise<number> {
   const event = await newestChange(client, path)
   if (event === undefined)
     throw new RangeError(`the history has no change of ${path} that is configuration; for any other, give its index`)
-  process.stderr.write(`The newest change is ${headOf(event)}\n`)
-  await checkRevertPath(client, path, event, say)
+  process.stderr.write(`The newest change is ${formatHeader(event)}\n`)
+  await checkRevertPath(client, path, event, printNotice)
   return indexOf(event)
 }

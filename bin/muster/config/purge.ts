@@ -1,11 +1,11 @@
-/** `muster purge`: takes a secret that was stored by mistake out of the history. */
+/** `muster purge`: removes a secret that was stored by mistake from the history. */
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { keyPath } from '../cli/connection.ts'
-import { EXIT, say } from '../cli/exit.ts'
-import { ask } from '../users/access-api.ts'
-import { agrees, canAsk, print, withClient } from './run.ts'
+import { EXIT, printNotice } from '../cli/exit.ts'
+import { requestJson } from '../users/access-api.ts'
+import { confirm, isInteractive, printLines, withClient } from './shared.ts'
 
 const HELP = `
 First delete or overwrite the secret, because current values stay. Every change at or below KEY is then removed from
@@ -16,7 +16,6 @@ Examples:
   muster rm /config/shop/password
   muster purge /config/shop/password`
 
-/** Adds the command. */
 export function addPurge(program: Command): void {
   const command = program
     .command('purge')
@@ -29,15 +28,20 @@ export function addPurge(program: Command): void {
     )
 }
 
-async function purge(client: ClusterClient, key: string, isSure: boolean): Promise<number> {
-  if (!isSure && canAsk() && !(await agrees(`Remove the history of ${key} for good?`))) return EXIT.failed
-  const { exists, rollouts = [] } = await ask<{ exists: boolean; rollouts?: string[] }>(client, 'POST', 'purge', {
-    key,
-  })
-  print([`Purged the history of ${key}.`])
-  if (exists) say(`${key} still exists. If it holds the secret, delete or overwrite it, and purge again`)
+async function purge(client: ClusterClient, key: string, isConfirmed: boolean): Promise<number> {
+  if (!isConfirmed && isInteractive() && !(await confirm(`Remove the history of ${key} for good?`))) return EXIT.failed
+  const { exists, rollouts = [] } = await requestJson<{ exists: boolean; rollouts?: string[] }>(
+    client,
+    'POST',
+    'purge',
+    {
+      key,
+    },
+  )
+  printLines([`Purged the history of ${key}.`])
+  if (exists) printNotice(`${key} still exists. If it holds the secret, delete or overwrite it, and purge again`)
   for (const group of rollouts)
-    say(
+    printNotice(
       `the rollout of ${group} still has an old value. See ${commandLine(['muster', 'rollout', 'status', group])}, and purge again when it is done`,
     )
   return EXIT.done

@@ -1,4 +1,4 @@
-/** `--wait` of `muster apply` and `muster revert`: its options, its lines of progress, and its exit status. */
+/** The `--wait` option of `muster apply` and `muster revert`: waits for the rollout, prints its progress, and determines the exit status. */
 import type { Command } from 'commander'
 import { type AppliedTxn, type Comparison, compare } from '../../../src/agents/apply/apply.ts'
 import { ConfigError } from '../../../src/agents/apply/errors.ts'
@@ -20,12 +20,12 @@ import { shapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
 import { progressText, type RolloutStatus } from '../../../src/rollout/status.ts'
-import { EXIT, failureText, say } from '../cli/exit.ts'
+import { EXIT, formatError, printNotice } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { groupName } from './group-name.ts'
-import { historyCommand, isConflict, print, ROLLOUT_FAILED } from './run.ts'
+import { historyCommand, isConflict, printLines, ROLLOUT_FAILED } from './shared.ts'
 
-export interface WaitFlags {
+export interface RolloutWaitFlags {
   readonly wait?: boolean
   readonly revertOnFailure?: boolean
   readonly group?: string
@@ -45,44 +45,47 @@ export function addWaitOptions(command: Command): Command {
 }
 
 export class RolloutWait {
-  readonly isWanted: boolean
+  readonly isEnabled: boolean
   readonly #client: ClusterClient
-  readonly #flags: WaitFlags
-  readonly #said = new Map<string, string>()
+  readonly #flags: RolloutWaitFlags
+  readonly #lastLines = new Map<string, string>()
 
-  constructor(client: ClusterClient, flags: WaitFlags) {
-    this.isWanted = [flags.wait, flags.revertOnFailure, flags.group, flags.waitTimeout].some(
+  constructor(client: ClusterClient, flags: RolloutWaitFlags) {
+    this.isEnabled = [flags.wait, flags.revertOnFailure, flags.group, flags.waitTimeout].some(
       (flag) => flag !== undefined,
     )
     this.#client = client
     this.#flags = flags
   }
 
-  /** @returns conditions for the write. Undefined: the time is up. @throws Error if the user could not follow the rollout. */
-  async before(comparison: Comparison): Promise<readonly TxnCondition[] | undefined> {
+  /**
+   * Waits until no other rollout is in progress. @returns the conditions for the write, or undefined on timeout. @throws Error if the user
+   * lacks permission to follow the rollout.
+   */
+  async waitBeforeWrite(comparison: Comparison): Promise<readonly TxnCondition[] | undefined> {
     const options = this.#options(() => 'waiting for another rollout to end')
     try {
       return await awaitOtherRollouts(this.#client, changeOf(comparison), options)
     } catch (error) {
-      if (!options.signal.aborted) throw withRights(error, this.#flags, 'Nothing was written')
-      return void say(
+      if (!options.signal.aborted) throw explainPermissionError(error, this.#flags, 'Nothing was written')
+      return void printNotice(
         'another rollout has not ended within --wait-timeout, so nothing was written; see muster rollout status',
       )
     }
   }
 
-  /** @returns the exit status. */
-  after(comparison: Comparison, made: AppliedTxn | undefined): Promise<number> {
-    if (made === undefined) return this.#follow({ prefix: comparison.wanted.prefix })
+  /** Waits for the rollout of the change. @returns the exit status. */
+  waitAfterWrite(comparison: Comparison, result: AppliedTxn | undefined): Promise<number> {
+    if (result === undefined) return this.#follow({ prefix: comparison.wanted.prefix })
     return this.#follow({
       ...changeOf(comparison),
-      span: { first: made.index - made.keys.length + 1, last: made.index },
+      span: { first: result.index - result.keys.length + 1, last: result.index },
       isReplaced: () => isReplaced(this.#client, comparison),
     })
   }
 
-  /** A revert may be urgent, so it has no wait before it. @returns the exit status. */
-  afterRevert({ index, events }: Committed): Promise<number> {
+  /** Waits for the rollout of a revert. There is no wait before a revert, because it may be urgent. @returns the exit status. */
+  waitAfterRevert({ index, events }: Committed): Promise<number> {
     return this.#follow({
       prefix: '/',
       keys: events.flatMap(({ node }) => node.key ?? []),
@@ -92,26 +95,26 @@ export class RolloutWait {
   }
 
   async #follow(applied: AppliedChange): Promise<number> {
-    if (!this.isWanted) return EXIT.done
+    if (!this.isEnabled) return EXIT.done
     const client = this.#client
     const outcome = await awaitOutcome(client, applied, this.#options(progressText)).catch((error: unknown) => {
-      throw withRights(error, this.#flags, 'The change is in the store')
+      throw explainPermissionError(error, this.#flags, 'The change is in the store')
     })
-    const problem = problemOf(outcome, applied, this.#flags)
+    const problem = reportOutcome(outcome, applied, this.#flags)
     if (problem === undefined) return EXIT.done
-    say(problem)
+    printNotice(problem)
     if (outcome.kind === 'failed' && this.#flags.revertOnFailure === true)
-      await takeBack(client, applied, outcome.group)
+      await revertChange(client, applied, outcome.group)
     return ROLLOUT_FAILED
   }
 
-  /** Each wait has the whole timeout, so that a change is not written when no time is left to take it back. */
+  /** Each wait gets the full timeout. Otherwise a change could be written with no time left to revert it. */
   #options(textOf: (status: RolloutStatus) => string): ProgressOptions {
     const { group, waitTimeout = WAIT_MS_DEFAULT } = this.#flags
-    const onStatus = (lane: string, status: RolloutStatus): void => {
+    const onStatus = (cohort: string, status: RolloutStatus): void => {
       const line = printable(`${status.group}: ${textOf(status)}`)
-      if (this.#said.get(lane) !== line) print([line])
-      this.#said.set(lane, line)
+      if (this.#lastLines.get(cohort) !== line) printLines([line])
+      this.#lastLines.set(cohort, line)
     }
     return { group, onStatus, signal: AbortSignal.timeout(Math.ceil(Math.min(waitTimeout, DURATION_MS_MAX))) }
   }
@@ -150,7 +153,7 @@ async function isOverwritten(client: Keys, index: number): Promise<boolean> {
   }
 }
 
-function withRights(error: unknown, { group }: WaitFlags, result: string): unknown {
+function explainPermissionError(error: unknown, { group }: RolloutWaitFlags, result: string): unknown {
   if (!(error instanceof ApiError && error.status === 401)) return error
   const paths =
     group === undefined
@@ -159,16 +162,20 @@ function withRights(error: unknown, { group }: WaitFlags, result: string): unkno
   return new Error(`cannot follow the rollout: the user has to read ${paths}. ${result}`)
 }
 
-/** Prints a good outcome. */
-function problemOf(outcome: WaitOutcome, { prefix }: AppliedChange, { group, values }: WaitFlags): string | undefined {
+/** Prints a successful outcome and returns undefined. For any other outcome, returns the error message. */
+function reportOutcome(
+  outcome: WaitOutcome,
+  { prefix }: AppliedChange,
+  { group, values }: RolloutWaitFlags,
+): string | undefined {
   switch (outcome.kind) {
     case 'done':
-      return void print(['The rollout is complete.'])
+      return void printLines(['The rollout is complete.'])
     case 'untouched':
-      return void print(['No copy follows the keys that have changed.'])
+      return void printLines(['No copy follows the keys that have changed.'])
     case 'unheard':
       if (group !== undefined) return `no copy of ${group} is listening to ${prefix}`
-      return void print([
+      return void printLines([
         `No copy is listening to ${prefix}: only muster run, and muster render or muster env with --group, report back.`,
       ])
     case 'timeout':
@@ -180,24 +187,24 @@ function problemOf(outcome: WaitOutcome, { prefix }: AppliedChange, { group, val
     case 'blocked':
     case 'failed': {
       const { copy, reason } = outcome.failure
-      // Behind the colon a check may quote the file.
-      const shown = values ? reason : reason.replace(/: .*/s, '; muster rollout status says more')
-      const stays = outcome.kind === 'blocked' ? '. This change may not be the cause, so it stays in the store' : ''
-      return `the rollout of ${outcome.group} has stopped at ${copy}: ${shown}${stays}`
+      // The text after the colon is a check's output, which may quote values from the file.
+      const reasonText = values ? reason : reason.replace(/: .*/s, '; muster rollout status says more')
+      const suffix = outcome.kind === 'blocked' ? '. This change may not be the cause, so it stays in the store' : ''
+      return `the rollout of ${outcome.group} has stopped at ${copy}: ${reasonText}${suffix}`
     }
   }
 }
 
-async function takeBack(client: Keys, { prefix, span }: AppliedChange, group: string): Promise<void> {
+async function revertChange(client: Keys, { prefix, span }: AppliedChange, group: string): Promise<void> {
   const index = span?.last
   if (index === undefined)
-    return say(`this run knows of no change of its own to take back; see ${historyCommand(prefix)}`)
+    return printNotice(`this run knows of no change of its own to take back; see ${historyCommand(prefix)}`)
   try {
-    // Sending it again is safe: the second time the keys are no longer what the change left.
+    // Retrying is safe. A second revert is refused, because the keys no longer have the values that the change wrote.
     const note = `revert of ${index}: the rollout of ${group} failed`
     await withRetry(() => client.revert(index, { note }), AbortSignal.timeout(REVERT_MS_MAX))
-    print([`Took back the change at index ${index}.`])
+    printLines([`Took back the change at index ${index}.`])
   } catch (error) {
-    say(`could not take the change back; see ${historyCommand(prefix)}: ${failureText(error as Error)}`)
+    printNotice(`could not take the change back; see ${historyCommand(prefix)}: ${formatError(error as Error)}`)
   }
 }

@@ -1,4 +1,4 @@
-/** `muster rollout`: which copy runs which version, and what an operator can do about one that has stopped. */
+/** `muster rollout`: shows which participant runs which version, and lets the operator retry or force a stopped rollout. */
 import type { Command } from 'commander'
 import { checkCohort } from '../../../src/agents/rollout/freshness.ts'
 import { readCohorts } from '../../../src/agents/rollout/version-reader.ts'
@@ -10,13 +10,16 @@ import { printable } from '../../../src/platform/printable.ts'
 import { beginRound, combineTxns, failureIn, type RolloutTxn, retryRound } from '../../../src/rollout/decide.ts'
 import type { Cohort, RolloutState, Version } from '../../../src/rollout/records.ts'
 import { progressText, type RolloutStatus, shortId, statusesOf, statusOf } from '../../../src/rollout/status.ts'
-import { EXIT, say } from '../cli/exit.ts'
-import { columns } from '../cli/output.ts'
+import { EXIT, printNotice } from '../cli/exit.ts'
+import { formatTable } from '../cli/output.ts'
 import { groupName } from './group-name.ts'
-import { print, ROLLOUT_FAILED, timeText, withClient } from './run.ts'
+import { formatTime, printLines, ROLLOUT_FAILED, withClient } from './shared.ts'
 
-/** A lead needs time to notice a change, and its writes may beat ours. After `patient` attempts, `accept` interrupts the present round. */
-const ATTEMPTS = { max: 40, patient: 6, pauseMs: 500 } as const
+/**
+ * The coordinator needs time to notice a change, and its writes may conflict with ours. Every `restartEvery` attempts, `accept` restarts
+ * the current round.
+ */
+const ATTEMPTS = { max: 40, restartEvery: 6, pauseMs: 500 } as const
 
 const HELP = `
 A copy is one running muster run, or a muster render or muster env with --group. The copies of a group get a change
@@ -46,7 +49,6 @@ For emergencies. The newest version becomes the last good one. Copies take it in
 Examples:
   muster rollout accept web`
 
-/** Adds the command. */
 export function addRollout(program: Command): void {
   const rollout = program
     .command('rollout')
@@ -59,14 +61,14 @@ export function addRollout(program: Command): void {
     .option('--json', 'print one line of JSON for each group')
     .addHelpText('after', STATUS_HELP)
     .action((group: string | undefined, { json }: { json?: boolean }) =>
-      withClient(status, (client) => show(client, group, json === true)),
+      withClient(status, (client) => showStatus(client, group, json === true)),
     )
   const retry = rollout
     .command('retry')
     .description('try the change of a stopped rollout again')
     .argument('<GROUP>', 'the group', groupName)
     .addHelpText('after', RETRY_HELP)
-    .action((group: string) => withClient(retry, (client) => tryAgain(client, group)))
+    .action((group: string) => withClient(retry, (client) => retryRollout(client, group)))
   const accept = rollout
     .command('accept')
     .description('force the newest version on all copies, without a canary')
@@ -75,22 +77,22 @@ export function addRollout(program: Command): void {
     .action((group: string) => withClient(accept, (client) => acceptNewest(client, group)))
 }
 
-async function show(client: ClusterClient, group: string | undefined, isJson: boolean): Promise<number> {
-  const lanes: Cohort[] = []
-  for (const lane of await readCohorts(client, group))
-    lanes.push(lane.reports.size === 0 ? lane : await checkCohort(client, lane))
-  const statuses = statusesOf(lanes)
+async function showStatus(client: ClusterClient, group: string | undefined, isJson: boolean): Promise<number> {
+  const cohorts: Cohort[] = []
+  for (const cohort of await readCohorts(client, group))
+    cohorts.push(cohort.reports.size === 0 ? cohort : await checkCohort(client, cohort))
+  const statuses = statusesOf(cohorts)
   if (statuses.length === 0) {
-    say(`no copy of muster render or muster env runs with --group${group === undefined ? '' : ` ${group}`}`)
+    printNotice(`no copy of muster render or muster env runs with --group${group === undefined ? '' : ` ${group}`}`)
     return group === undefined ? EXIT.done : EXIT.failed
   }
-  print(isJson ? statuses.map((status) => JSON.stringify(status)) : [statuses.map(textOf).join('\n\n')])
+  printLines(isJson ? statuses.map((status) => JSON.stringify(status)) : [statuses.map(formatStatus).join('\n\n')])
   return statuses.some(({ phase }) => phase === 'stopped') ? ROLLOUT_FAILED : EXIT.done
 }
 
-function textOf(status: RolloutStatus): string {
+function formatStatus(status: RolloutStatus): string {
   const { group, paths, phase, target, good, failure, copies } = status
-  const head = [
+  const heading = [
     `${group} (${paths.join(' ')}): ${phase}, ${progressText(status)}`,
     `  newest     ${versionText(target)}`,
     ...(good.id === target.id ? [] : [`  last good  ${versionText(good)}`]),
@@ -101,49 +103,56 @@ function textOf(status: RolloutStatus): string {
     shortId(version),
     reason === undefined ? state : `${state}: ${reason}`,
   ])
-  const table = columns([['COPY', 'VERSION', 'STATE'], ...rows.map((row) => row.map((cell) => printable(cell)))])
-  return [...head.map((line) => printable(line)), '', table.trimEnd()].join('\n')
+  const table = formatTable([['COPY', 'VERSION', 'STATE'], ...rows.map((row) => row.map((cell) => printable(cell)))])
+  return [...heading.map((line) => printable(line)), '', table.trimEnd()].join('\n')
 }
 
 function versionText({ id, change }: Version): string {
   const { index, time, author, note } = change ?? {}
-  return [shortId(id), index && `index ${index}`, time && timeText(time), author, note && `"${note}"`]
+  return [shortId(id), index && `index ${index}`, time && formatTime(time), author, note && `"${note}"`]
     .filter(Boolean)
     .join('  ')
 }
 
-async function tryAgain(client: Keys, group: string): Promise<number> {
-  const states = await decide(client, async () => (await readCohorts(client, group)).filter(failureIn), retryRound)
-  print(states.map(({ target }) => `${group} tries version ${shortId(target.id)} again.`))
-  if (states.length === 0) say(`no rollout of ${group} has stopped`)
+async function retryRollout(client: Keys, group: string): Promise<number> {
+  const states = await commitDecisions(
+    client,
+    async () => (await readCohorts(client, group)).filter(failureIn),
+    retryRound,
+  )
+  printLines(states.map(({ target }) => `${group} tries version ${shortId(target.id)} again.`))
+  if (states.length === 0) printNotice(`no rollout of ${group} has stopped`)
   return states.length === 0 ? EXIT.failed : EXIT.done
 }
 
 async function acceptNewest(client: ClusterClient, group: string): Promise<number> {
-  const states = await decide(
+  const states = await commitDecisions(
     client,
-    () => acceptable(client, group),
-    (lane, state) => beginRound(lane, { ...state, good: state.target }, { isAccepted: true }),
+    () => findAcceptableCohorts(client, group),
+    (cohort, state) => beginRound(cohort, { ...state, good: state.target }, { isAccepted: true }),
   )
-  print(states.map(({ target }) => `${group} takes version ${shortId(target.id)} without a trial.`))
-  if (states.length === 0) say(`no version waits for a copy of ${group}; see muster rollout status`)
+  printLines(states.map(({ target }) => `${group} takes version ${shortId(target.id)} without a trial.`))
+  if (states.length === 0) printNotice(`no version waits for a copy of ${group}; see muster rollout status`)
   return states.length === 0 ? EXIT.failed : EXIT.done
 }
 
-/** A target that the keys have left behind may be the very change that the operator has just corrected. */
-async function acceptable(client: ClusterClient, group: string): Promise<readonly Cohort[]> {
+/**
+ * Waits until each cohort's target version reflects the current keys. An outdated target may be the very change that the operator has just
+ * corrected.
+ */
+async function findAcceptableCohorts(client: ClusterClient, group: string): Promise<readonly Cohort[]> {
   for (let attempt = 1; attempt <= ATTEMPTS.max; attempt += 1) {
-    const lanes = await Promise.all((await readCohorts(client, group)).map((lane) => checkCohort(client, lane)))
-    if (lanes.every(({ seen, reports }) => seen >= 0 || reports.size === 0))
-      return lanes.filter((lane) => lane.seen >= 0 && statusOf(lane)?.phase !== 'done')
-    // The newest keys may be waiting for a round that is under way. They do not wait for one that has just begun anew.
-    const busy = lanes.filter((lane) => lane.seen < 0 && lane.slots.size > 0).map(({ directory }) => directory)
+    const cohorts = await Promise.all((await readCohorts(client, group)).map((cohort) => checkCohort(client, cohort)))
+    if (cohorts.every(({ seen, reports }) => seen >= 0 || reports.size === 0))
+      return cohorts.filter((cohort) => cohort.seen >= 0 && statusOf(cohort)?.phase !== 'done')
+    // The newest keys may be waiting for a round in progress. They do not wait for a round that has just been restarted.
+    const busy = cohorts.filter((cohort) => cohort.seen < 0 && cohort.slots.size > 0).map(({ directory }) => directory)
     const read = async () =>
       (await readCohorts(client, group)).filter(
-        (lane) => busy.includes(lane.directory) && failureIn(lane) === undefined,
+        (cohort) => busy.includes(cohort.directory) && failureIn(cohort) === undefined,
       )
-    if (attempt % ATTEMPTS.patient === 0)
-      await decide(client, read, (lane, state) => beginRound(lane, state, { earlier: state.earlier }))
+    if (attempt % ATTEMPTS.restartEvery === 0)
+      await commitDecisions(client, read, (cohort, state) => beginRound(cohort, state, { earlier: state.earlier }))
     await pause(ATTEMPTS.pauseMs)
   }
   throw new Error(
@@ -151,16 +160,22 @@ async function acceptable(client: ClusterClient, group: string): Promise<readonl
   )
 }
 
-/** For all lanes in one transaction, or one would stop the other again. @returns their states before. */
-async function decide(
+/**
+ * Updates all cohorts in one transaction. Otherwise a cohort that is still stopped would stop the others again. @returns their previous
+ * states.
+ */
+async function commitDecisions(
   client: Keys,
   read: () => Promise<readonly Cohort[]>,
-  decisionOf: (lane: Cohort, state: RolloutState) => RolloutTxn,
+  decisionOf: (cohort: Cohort, state: RolloutState) => RolloutTxn,
 ): Promise<readonly RolloutState[]> {
   for (let attempt = 1; ; attempt += 1) {
-    const found = (await read()).flatMap((lane) => (lane.state === undefined ? [] : { lane, state: lane.state }))
+    const found = (await read()).flatMap((cohort) =>
+      cohort.state === undefined ? [] : { lane: cohort, state: cohort.state },
+    )
     try {
-      if (found.length > 0) await client.txn(combineTxns(found.map(({ lane, state }) => decisionOf(lane, state))))
+      if (found.length > 0)
+        await client.txn(combineTxns(found.map(({ lane: cohort, state }) => decisionOf(cohort, state))))
       return found.map(({ state }) => state)
     } catch (error) {
       if (!(error instanceof TxnError) || attempt === ATTEMPTS.max) throw error

@@ -7,9 +7,9 @@ import type { Command } from 'commander'
 
 export function addValuesOptions(command: Command): Command {
   // Some CI systems give their jobs a terminal, and record it.
-  const isWatched = process.stdout.isTTY === true && process.stderr.isTTY === true && !process.env['CI']
+  const isInteractive = process.stdout.isTTY === true && process.stderr.isTTY === true && !process.env['CI']
   return command
     .option('--values', 'show values too (default: only on a terminal, and not if CI is set)')
     .option('--no-values', 'show only the names of keys')
-    .hook('preAction', () => void command.setOptionValue('values', command.getOptionValue('values') ?? isWatched))
+    .hook('preAction', () => void command.setOptionValue('values', command.getOptionValue('values') ?? isInteractive))
 }

@@ -1,11 +1,9 @@
 /**
- * The cluster as etcdctl's commands see it: whom they ask, for how long, and what they call a failure.
+ * The cluster connection of the etcdctl-compatible commands. It syncs the endpoints from the member list, applies both timeouts, words
+ * errors as etcdctl does, and prints the curl commands of `--debug`. Connections and TLS are handled by the client library.
  *
- * Owns: asking the members for their URLs first, both timeouts, the wording of errors, the curl commands of
- * `--debug`. Leaves to others: the choice of a member, connections and TLS (the client), what to ask (the commands).
- *
- * Unlike etcdctl it never sends a write to a second server when the first may have got it; and where the members publish URLs
- * that cannot be reached from here, or that lead to another cluster, those that were given are asked.
+ * There are two differences from etcdctl. A write is never sent to a second server if the first may have received it. And if the advertised
+ * URLs are unreachable or lead to another cluster, the given endpoints are used.
  */
 
 import process from 'node:process'
@@ -25,59 +23,58 @@ import {
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
-import { PublishedUrls } from '../cli/endpoints.ts'
-import { hintLine, httpsAdvice, noteConnection } from '../cli/hints.ts'
+import { AdvertisedUrlFilter } from '../cli/endpoints.ts'
+import { hintLine, httpsHint, setHintContext } from '../cli/hints.ts'
 import { reportStale } from '../cli/stale.ts'
-import { NotYet } from '../cluster/retry.ts'
-import { AskFailed, ClusterFailed, CommandFailed, INVALID_JSON, reported, STATUS } from './failures.ts'
+import { NotReadyError } from '../cluster/retry.ts'
+import { ClusterFailed, CommandFailed, INVALID_JSON, keyCommandError, RequestFailed, STATUS } from './failures.ts'
 
 const TIMEOUT_MS_DEFAULT = 2_000
 const TOTAL_TIMEOUT_MS_DEFAULT = 5_000
-/** The longest that a timer can wait: some 24 days. */
+/** The longest delay that a timer supports, about 24 days. */
 const NO_LIMIT_MS = 2 ** 31 - 1
 const PASSWORD_FIELD = /"password":"(?:[^"\\]|\\.)*"/
 
-/** One request. */
-export interface Question {
+export interface EtcdctlRequest {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   /** Path and query. */
   readonly target: string
-  /** A form, encoded, or JSON. */
+  /** A URL-encoded form, or JSON. */
   readonly body?: string
   readonly json?: boolean
-  /** Waits for an event: no timeout applies. */
-  readonly waits?: boolean
-  /** What etcdctl asks one server only, and words a failure of in short. */
-  readonly once?: boolean
+  /** The request waits for an event, so no timeout applies. */
+  readonly isLongPoll?: boolean
+  /** etcdctl sends this request to one server only, and reports its failure in a short form. */
+  readonly usesShortError?: boolean
 }
 
-/** What a server said, below status 500. */
-export interface Reply {
+/** A response with a status below 500. */
+export interface EtcdctlResponse {
   readonly status: number
   /** `X-Etcd-Index`. */
   readonly index: number
   readonly text: string
   readonly denial?: string | undefined
-  /** The member says that its data may be old, and no fresh one was found. */
+  /** The member reported that its data may be stale, and no up-to-date member was found. */
   readonly isStale: boolean
 }
 
-/** A member as `/v2/members` shows it. */
-export interface Member {
+/** A member as `/v2/members` lists it. */
+export interface EtcdctlMember {
   readonly id: string
   readonly name: string
   readonly peerURLs: readonly string[]
   readonly clientURLs: readonly string[]
 }
 
-/** The same as JSON: Go writes a list that was never given as null. */
-interface ListedMember extends Omit<Member, 'peerURLs' | 'clientURLs'> {
+/** The JSON form of a member. Go writes a nil slice as null. */
+interface EtcdctlMemberJson extends Omit<EtcdctlMember, 'peerURLs' | 'clientURLs'> {
   readonly peerURLs?: readonly string[] | null
   readonly clientURLs?: readonly string[] | null
 }
 
-/** The servers of one command. Close it at the end, or bind it with `await using`. */
-export class Cluster {
+/** The connection of one command. Close it at the end, or bind it with `await using`. */
+export class EtcdctlCluster {
   readonly options: ClientOptions
   readonly debug: boolean
   readonly #flags: ConnectionFlags
@@ -85,7 +82,7 @@ export class Cluster {
   readonly #timeoutMs: number
   readonly #totalMs: number
   readonly #given: readonly string[]
-  readonly #published: PublishedUrls
+  readonly #urlFilter: AdvertisedUrlFilter
   #choice: EndpointSelector
 
   private constructor(flags: ConnectionFlags, options: ClientOptions) {
@@ -93,31 +90,31 @@ export class Cluster {
     this.#flags = flags
     this.debug = flags.debug === true
     this.#http = new Http({ ...options, retry: { attemptsMax: 1 } }, (settings) => new NodeHttpTransport(settings))
-    this.#timeoutMs = timerMs(flags.timeout ?? TIMEOUT_MS_DEFAULT) || NO_LIMIT_MS
-    this.#totalMs = timerMs(flags.totalTimeout ?? TOTAL_TIMEOUT_MS_DEFAULT)
+    this.#timeoutMs = clampTimerMs(flags.timeout ?? TIMEOUT_MS_DEFAULT) || NO_LIMIT_MS
+    this.#totalMs = clampTimerMs(flags.totalTimeout ?? TOTAL_TIMEOUT_MS_DEFAULT)
     this.#given = shuffled(this.#http.endpoints.urls)
-    this.#published = new PublishedUrls(this.#given)
+    this.#urlFilter = new AdvertisedUrlFilter(this.#given)
     this.#choice = new EndpointSelector(this.#given)
   }
 
   /**
-   * Finds the servers. @param sync Ask them for all their URLs, unless `--no-sync` forbids it.
-   * @throws CommandFailed when the flags name none, or none can be reached.
+   * Resolves the endpoints. @param sync Whether to fetch the members' advertised URLs. `--no-sync` overrides it.
+   * @throws CommandFailed when the flags name no usable endpoint, or none can be reached.
    */
-  static async open(flags: ConnectionFlags, sync = true): Promise<Cluster> {
-    let cluster: Cluster
+  static async open(flags: ConnectionFlags, sync = true): Promise<EtcdctlCluster> {
+    let cluster: EtcdctlCluster
     try {
-      cluster = new Cluster(flags, await connectionOf(flags, process.stdout))
+      cluster = new EtcdctlCluster(flags, await connectionOf(flags, process.stdout))
     } catch (error) {
       if (!(error instanceof Error) || error instanceof TypeError) throw error
-      throw new CommandFailed(STATUS.wrong, error.message)
+      throw new CommandFailed(STATUS.error, error.message)
     }
     if (sync && flags.sync !== false) await cluster.#sync()
-    cluster.note(`Cluster-Endpoints: ${cluster.endpoints.join(', ')}`)
+    cluster.debugLog(`Cluster-Endpoints: ${cluster.endpoints.join(', ')}`)
     return cluster
   }
 
-  /** Where it asks. */
+  /** The endpoints in use. */
   get endpoints(): readonly string[] {
     return this.#choice.all
   }
@@ -127,16 +124,16 @@ export class Cluster {
     return this.endpoints.some((url) => !this.#given.includes(url))
   }
 
-  /** A line for `--debug`. */
-  note(line: string): void {
+  /** Prints a line if `--debug` is set. */
+  debugLog(line: string): void {
     if (this.debug) process.stderr.write(`${printable(line)}\n`)
   }
 
-  /** The members. @throws ClusterFailed; AskFailed. */
-  async members(): Promise<readonly Member[]> {
-    const { status, text } = await this.ask({ method: 'GET', target: '/v2/members' })
-    if (status !== 200) throw new AskFailed(`unexpected status code ${status}`)
-    const { members } = parseJson(text) as { readonly members?: readonly ListedMember[] | null }
+  /** Lists the members. @throws ClusterFailed or RequestFailed. */
+  async members(): Promise<readonly EtcdctlMember[]> {
+    const { status, text } = await this.send({ method: 'GET', target: '/v2/members' })
+    if (status !== 200) throw new RequestFailed(`unexpected status code ${status}`)
+    const { members } = parseJson(text) as { readonly members?: readonly EtcdctlMemberJson[] | null }
     return (members ?? []).map((member) => ({
       ...member,
       peerURLs: member.peerURLs ?? [],
@@ -144,77 +141,83 @@ export class Cluster {
     }))
   }
 
-  /** Whether a URL that a member publishes may be asked; see `PublishedUrls`. */
-  mayAsk(url: string): boolean {
-    return this.#published.mayAsk(url)
+  /** Whether an advertised URL may be used. See `AdvertisedUrlFilter`. */
+  allowsUrl(url: string): boolean {
+    return this.#urlFilter.allows(url)
   }
 
-  /** Whether the member at a URL says that it is healthy; or why it cannot be asked. */
+  /** Returns whether the member at a URL reports itself healthy, or why the request failed. */
   async health(url: string): Promise<{ readonly isHealthy: boolean; readonly failure: string | undefined }> {
     try {
-      const { text } = await this.#askOne(url, { method: 'GET', target: '/health' }, undefined)
+      const { text } = await this.#sendTo(url, { method: 'GET', target: '/health' }, undefined)
       const { health } = parseJson(text) as { readonly health?: unknown }
       return { isHealthy: health === true || health === 'true', failure: undefined }
     } catch (error) {
       if (error instanceof ApiError) return { isHealthy: false, failure: undefined }
-      if (error instanceof AskFailed) return { isHealthy: false, failure: error.message }
+      if (error instanceof RequestFailed) return { isHealthy: false, failure: error.message }
       if (!(error instanceof ClientError)) throw error
       return { isHealthy: false, failure: `Get "${url}/health": ${etcdctlMessage(error, url)}` }
     }
   }
 
   /**
-   * Asks one server after the other. A read goes on to a fresh member. If there is none, it returns what a stale one says, and sets the exit status.
-   * @throws ClusterFailed when none could answer; AskFailed when time ran out or it is refused for now.
+   * Tries one server after another. A stale read is repeated on an up-to-date member. If there is none, the stale response is returned and
+   * the exit status is set.
+   * @throws ClusterFailed when no server could respond, and RequestFailed on a timeout or a temporary refusal.
    */
-  async ask(question: Question): Promise<Reply> {
-    const reply = await this.#askAny(question)
-    if (!reply.isStale || question.method !== 'GET') return reply
+  async send(request: EtcdctlRequest): Promise<EtcdctlResponse> {
+    const response = await this.#sendWithFailover(request)
+    if (!response.isStale || request.method !== 'GET') return response
     const fresh = await firstFresh(this.#http, this.endpoints)
     if (fresh !== undefined) this.#choice.use(fresh)
-    const best = fresh === undefined ? reply : await this.#askAny(question)
-    if (best.isStale && question.waits !== true) process.exitCode = reportStale(this.#flags)
+    const best = fresh === undefined ? response : await this.#sendWithFailover(request)
+    if (best.isStale && request.isLongPoll !== true) process.exitCode = reportStale(this.#flags)
     return best
   }
 
-  async #askAny(question: Question): Promise<Reply> {
-    const total = question.waits === true ? undefined : AbortSignal.timeout(this.#totalMs)
+  async #sendWithFailover(request: EtcdctlRequest): Promise<EtcdctlResponse> {
+    const totalTimeout = request.isLongPoll === true ? undefined : AbortSignal.timeout(this.#totalMs)
     const failures: string[] = []
     const hints = new Set<string>()
     let isUnconnected = true
-    let isUnsure = false
-    let refusal: AskFailed | undefined
+    let isOutcomeUnknown = false
+    let refusal: RequestFailed | undefined
     const untried = new Set([...this.endpoints, ...this.#given])
     for (const endpoint of untried) {
-      this.#showCurl(endpoint, question)
+      this.#logCurl(endpoint, request)
       try {
-        const reply = await this.#askOne(endpoint, question, total)
+        const response = await this.#sendTo(endpoint, request, totalTimeout)
         this.#choice.use(endpoint)
-        if (reply.status === 401) noteConnection({ denial: reply.denial })
-        return reply
+        if (response.status === 401) setHintContext({ denial: response.denial })
+        return response
       } catch (error) {
-        if (total?.aborted === true) throw new AskFailed('context deadline exceeded', true)
+        if (totalTimeout?.aborted === true) throw new RequestFailed('context deadline exceeded', true)
         if (!(error instanceof ClientError)) throw error
         if (error.code === 'MUSTER_CLIENT_OTHER_CLUSTER') {
-          // The other advertised URLs will lead there too, and each would cost a round trip.
+          // The other advertised URLs will lead to that cluster too, and each would cost a round trip.
           for (const url of untried) if (!this.#given.includes(url)) untried.delete(url)
           this.#choice = new EndpointSelector(this.#given)
         }
-        if (question.method !== 'GET') refusal ??= refusalIn(error)
+        if (request.method !== 'GET') refusal ??= definiteFailureOf(error)
         failures.push(etcdctlMessage(error, endpoint))
-        const advice = this.#adviceOn(error, endpoint)
+        const advice = this.#tlsHint(error, endpoint)
         if (advice !== undefined) hints.add(hintLine(advice))
-        isUnconnected &&= isConnecting(error)
-        isUnsure ||= question.method !== 'GET' && !error.definite
-        if (isUnsure) break
+        isUnconnected &&= isConnectError(error)
+        isOutcomeUnknown ||= request.method !== 'GET' && !error.definite
+        if (isOutcomeUnknown) break
       }
     }
-    if (refusal !== undefined && !isUnsure) throw refusal
-    if (hints.size > 0 && question.method !== 'GET' && !isUnsure) hints.add('muster: the change was not made')
-    throw new ClusterFailed(failures, { isUnconnected, isUnsure, isShort: question.once === true, hints: [...hints] })
+    if (refusal !== undefined && !isOutcomeUnknown) throw refusal
+    if (hints.size > 0 && request.method !== 'GET' && !isOutcomeUnknown) hints.add('muster: the change was not made')
+    throw new ClusterFailed(failures, {
+      isUnconnected,
+      isOutcomeUnknown,
+      isShort: request.usesShortError === true,
+      hints: [...hints],
+    })
   }
 
-  /** Ends all connections. */
+  /** Closes all connections. */
   close(): Promise<void> {
     return this.#http.close()
   }
@@ -223,8 +226,8 @@ export class Cluster {
     await this.close()
   }
 
-  #askOne(endpoint: string, question: Question, signal: AbortSignal | undefined): Promise<Reply> {
-    const { method, target, body, json, waits } = question
+  #sendTo(endpoint: string, request: EtcdctlRequest, signal: AbortSignal | undefined): Promise<EtcdctlResponse> {
+    const { method, target, body, json, isLongPoll } = request
     return this.#http.request({
       method,
       target,
@@ -232,18 +235,20 @@ export class Cluster {
       form: body,
       signal,
       ...(json === true ? { contentType: 'application/json' } : {}),
-      ...(waits === true ? { waits, timeoutMs: NO_LIMIT_MS, bodyTimeoutMs: 0 } : { timeoutMs: this.#timeoutMs }),
+      ...(isLongPoll === true
+        ? { waits: isLongPoll, timeoutMs: NO_LIMIT_MS, bodyTimeoutMs: 0 }
+        : { timeoutMs: this.#timeoutMs }),
     })
   }
 
-  /** The cure for a failure of TLS, which etcdctl's message does not name. */
-  #adviceOn(error: ClientError, endpoint: string): string | undefined {
+  /** Returns a hint for a TLS failure, because etcdctl's message does not suggest a fix. */
+  #tlsHint(error: ClientError, endpoint: string): string | undefined {
     const cause = causeOf(error)
     const sentence = describeTlsFailure(cause)
     if (sentence !== undefined) return `${endpoint}: ${sentence}`
     if (cause?.code !== 'UND_ERR_SOCKET' && cause?.code !== 'ECONNRESET') return undefined
-    if (endpoint.startsWith('http:')) return httpsAdvice(endpoint)
-    // Node.js servers give no reason when they do not trust a certificate, and some give none when it is missing.
+    if (endpoint.startsWith('http:')) return httpsHint(endpoint)
+    // Node.js servers give no reason when they reject a client certificate, and some servers give none when it is missing.
     return this.options.tls?.cert === undefined
       ? `${endpoint} may require a client certificate: give one with --cert-file and --key-file`
       : `${endpoint} may not trust the client certificate: check which CA signed it`
@@ -251,7 +256,7 @@ export class Cluster {
 
   async #sync(): Promise<void> {
     const before = this.endpoints.join(',')
-    this.note(`start to sync cluster using endpoints(${before})`)
+    this.debugLog(`start to sync cluster using endpoints(${before})`)
     try {
       const members = await this.members()
       if (members.every(({ clientURLs }) => clientURLs.length === 0)) {
@@ -262,50 +267,51 @@ export class Cluster {
           'Error:  client: no endpoints available',
         )
       }
-      const asked = failoverUrls(members).filter((url) => this.mayAsk(url))
-      const isNew = [...asked].sort().join() !== [...this.endpoints].sort().join()
-      if (asked.length > 0 && isNew) this.#choice = new EndpointSelector(shuffled(asked))
+      const advertised = failoverUrls(members).filter((url) => this.allowsUrl(url))
+      const isNew = [...advertised].sort().join() !== [...this.endpoints].sort().join()
+      if (advertised.length > 0 && isNew) this.#choice = new EndpointSelector(shuffled(advertised))
     } catch (error) {
       if (error instanceof CommandFailed) throw error
-      const isOver = error instanceof AskFailed && error.isOverdue
-      if (isOver || (error instanceof ClusterFailed && error.isUnconnected)) throw reported(STATUS.noConnection, error)
-      // Whoever answers this badly may answer the command well.
+      const isTimeout = error instanceof RequestFailed && error.isTotalTimeout
+      if (isTimeout || (error instanceof ClusterFailed && error.isUnconnected))
+        throw keyCommandError(STATUS.noConnection, error)
+      // Ignore other errors. A server that cannot list the members may still serve the command.
     }
-    this.note(`got endpoints(${this.endpoints.join(',')}) after sync`)
+    this.debugLog(`got endpoints(${this.endpoints.join(',')}) after sync`)
   }
 
-  #showCurl(endpoint: string, { method, target, body, json }: Question): void {
+  #logCurl(endpoint: string, { method, target, body, json }: EtcdctlRequest): void {
     if (!this.debug) return
-    // A body in JSON may hold the password of a user.
+    // A JSON body may contain a user's password.
     const data =
       body === undefined ? [] : ['-d', json === true ? body.replace(PASSWORD_FIELD, '"password":"***"') : body]
-    this.note(`cURL Command: ${commandLine(['curl', '-X', method, endpoint + target, ...data])}`)
+    this.debugLog(`cURL Command: ${commandLine(['curl', '-X', method, endpoint + target, ...data])}`)
   }
 }
 
-/** @throws AskFailed when it is no JSON. */
+/** @throws RequestFailed if the text is not JSON. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    throw new AskFailed(INVALID_JSON)
+    throw new RequestFailed(INVALID_JSON)
   }
 }
 
-/** A change that a server surely has not made, in its own words; undefined for any other failure. */
-function refusalIn(error: ClientError): AskFailed | undefined {
+/** Returns the server's own error if the server definitely did not make the change. Returns undefined for any other failure. */
+function definiteFailureOf(error: ClientError): RequestFailed | undefined {
   if (!(error instanceof ApiError) || !error.definite || error.status < 500) return undefined
   const { code, sentence, reason, index } = error
-  if (code !== 0) return new AskFailed(`${code}: ${sentence} (${reason}) [${index}]`)
-  return sentence.endsWith('(MUSTER_MEMBERS_UNSETTLED)') ? new NotYet(sentence) : new AskFailed(sentence)
+  if (code !== 0) return new RequestFailed(`${code}: ${sentence} (${reason}) [${index}]`)
+  return sentence.endsWith('(MUSTER_MEMBERS_UNSETTLED)') ? new NotReadyError(sentence) : new RequestFailed(sentence)
 }
 
-/** Milliseconds that a timer can have. */
-function timerMs(ms: number): number {
+/** Clamps a duration to the range that a timer supports. */
+function clampTimerMs(ms: number): number {
   return Math.min(NO_LIMIT_MS, Math.max(0, Math.ceil(ms)))
 }
 
-/** What Node.js and undici throw carries these. */
+/** The fields of the network errors that Node.js and undici throw. */
 interface SystemError extends Error {
   readonly code?: string
   readonly address?: string
@@ -322,12 +328,12 @@ const REASONS: Readonly<Record<string, string>> = {
 
 function causeOf(error: ClientError): SystemError | undefined {
   const { cause } = error
-  // A name with several addresses: the last one tells as much as any.
+  // The host name has several addresses. The last error is as informative as any.
   if (cause instanceof AggregateError) return cause.errors.at(-1) as SystemError
   return cause instanceof Error ? cause : undefined
 }
 
-/** As etcdctl says it, so that scripts find what they look for. */
+/** Formats an error in etcdctl's wording, which scripts may match on. */
 function etcdctlMessage(error: ClientError, endpoint: string): string {
   if (error instanceof ApiError) {
     if (error.status === 500 || error.status === 503) return `client: etcd member ${endpoint} has no leader`
@@ -350,7 +356,7 @@ function etcdctlMessage(error: ClientError, endpoint: string): string {
   return cause?.message ?? error.message
 }
 
-function isConnecting(error: ClientError): boolean {
+function isConnectError(error: ClientError): boolean {
   const code = causeOf(error)?.code ?? ''
   return REASONS[code] !== undefined || /^(ENOTFOUND|EAI_AGAIN|ECONNRESET|UND_ERR_CONNECT_TIMEOUT)$/.test(code)
 }

@@ -1,15 +1,13 @@
 /**
- * A command that etcdctl has too: how its arguments are parsed and how it fails.
- *
- * Owns: what all of them share. Leaves to others: what each does.
+ * Helpers for declaring etcdctl-compatible commands, with etcdctl's argument parsing and error reporting.
  */
 import type { Command } from 'commander'
 import { type ArgumentRules, withArgumentRules } from '../cli/arguments.ts'
-import { likeEtcdctl } from '../cli/dispatch.ts'
-import { concluding } from './failures.ts'
+import { markEtcdctlCompatible } from '../cli/dispatch.ts'
+import { runEtcdctlCommand } from './failures.ts'
 
-/** Adds a command to a group. @param args One word for each argument that it takes. It reports a missing one itself, in etcdctl's words. */
-export function command(
+/** Adds a command to a group. @param args One word for each argument. The command itself reports a missing argument, in etcdctl's wording. */
+export function addCommand(
   group: Command,
   name: string,
   description: string,
@@ -17,23 +15,25 @@ export function command(
   rules: ArgumentRules = {},
 ): Command {
   const added = group.command(name).description(description).usage(`[options] ${args}`.trim())
-  // For members, users and roles etcdctl refuses surplus arguments too, so those commands keep its words.
+  // etcdctl also refuses surplus arguments to member, user and role commands, so those commands check for themselves and use its wording.
   const argumentsMax = group.parent !== null || args.includes('...') ? Infinity : (args.match(/\S+/g)?.length ?? 0)
-  return likeEtcdctl(withArgumentRules(added, { takesDashes: true, argumentsMax, ...rules })).allowExcessArguments()
+  return markEtcdctlCompatible(
+    withArgumentRules(added, { allowsDashArguments: true, argumentsMax, ...rules }),
+  ).allowExcessArguments()
 }
 
 /** Adds a group of commands, e.g. `member`. */
-export function group(program: Command, name: string, description: string): Command {
-  return likeEtcdctl(program.command(name).description(description))
+export function addCommandGroup(program: Command, name: string, description: string): Command {
+  return markEtcdctlCompatible(program.command(name).description(description))
 }
 
-/** What commander calls for a command; failures of the work are printed and become the exit status. */
-export function acting(work: (made: Command) => Promise<void>): (options: object, made: Command) => Promise<void> {
-  return (_options, made) => concluding(() => work(made))
+/** Wraps `work` as a commander action. An error is printed and sets the exit status. */
+export function etcdctlAction(work: (cmd: Command) => Promise<void>): (options: object, cmd: Command) => Promise<void> {
+  return (_options, cmd) => runEtcdctlCommand(() => work(cmd))
 }
 
-/** The end of a help text: one command line each. */
+/** Formats the examples at the end of a help text, one command line each. */
 export function examples(...lines: readonly string[]): string {
-  const shown = lines.map((line) => `  ${line.includes('muster ') ? line : `muster ${line}`}`)
-  return `\nExamples:\n${shown.join('\n')}`
+  const formatted = lines.map((line) => `  ${line.includes('muster ') ? line : `muster ${line}`}`)
+  return `\nExamples:\n${formatted.join('\n')}`
 }

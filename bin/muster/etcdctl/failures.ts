@@ -1,18 +1,16 @@
 /**
- * How a command of etcdctl's fails: what it prints on standard error, and its exit status.
- *
- * Owns: the statuses, the errors of a cluster as etcdctl words them. Leaves to others: noticing failures (cluster).
+ * The errors of the etcdctl-compatible commands: their messages, in etcdctl's wording, and their exit statuses.
  */
 import process from 'node:process'
 import { printableLines } from '../../../src/platform/printable.ts'
-import { adviceOn, hint } from '../cli/hints.ts'
+import { hint, hintForError } from '../cli/hints.ts'
 
 /** Exit statuses of etcdctl's v2 commands. */
-export const STATUS = { done: 0, wrong: 1, noConnection: 2, refused: 4, unhealthy: 5 } as const
+export const STATUS = { done: 0, error: 1, noConnection: 2, refused: 4, unhealthy: 5 } as const
 
-const UNSURE = 'muster: the change may have been made all the same'
+const OUTCOME_UNKNOWN_NOTE = 'muster: the change may have been made all the same'
 
-/** Ends a command: `lines` go to standard error, each with a line end unless it has one. */
+/** Ends a command with an exit status. `lines` are printed on standard error, each followed by a line feed. */
 export class CommandFailed extends Error {
   override readonly name = 'CommandFailed'
   readonly status: number
@@ -23,55 +21,55 @@ export class CommandFailed extends Error {
   }
 }
 
-/** What is known of a failure besides its sentences. */
-interface ClusterFate {
+/** The details of a cluster failure, apart from its messages. */
+interface ClusterFailureDetails {
   /** No server could be connected to. */
   readonly isUnconnected: boolean
-  /** It was a change, and a server may have made it. */
-  readonly isUnsure: boolean
-  /** One failure is told without those words that etcdctl has for a list. */
+  /** The request was a write, and a server may have applied it. */
+  readonly isOutcomeUnknown: boolean
+  /** Report a single failure without etcdctl's wording for a list of failures. */
   readonly isShort: boolean
-  /** What a user can do, a line each. */
+  /** Suggestions for the user, one line each. */
   readonly hints: readonly string[]
 }
 
-/** The servers gave no usable answer. Each of `failures` belongs to one server, in the order in which they were asked. */
+/** No server returned a usable response. `failures` has one entry per server, in the order in which they were tried. */
 export class ClusterFailed extends Error {
   override readonly name = 'ClusterFailed'
-  /** One sentence a server; empty where the message has it. */
+  /** One message per server. Empty if the short form is used. */
   readonly failures: readonly string[]
   readonly isUnconnected: boolean
-  readonly isUnsure: boolean
-  /** Lines for standard error that etcdctl does not have. */
+  readonly isOutcomeUnknown: boolean
+  /** Extra lines for standard error, which etcdctl does not print. */
   readonly notes: readonly string[]
 
-  constructor(failures: readonly string[], { isUnconnected, isUnsure, isShort, hints }: ClusterFate) {
-    const alone = isShort && failures.length === 1
+  constructor(failures: readonly string[], { isUnconnected, isOutcomeUnknown, isShort, hints }: ClusterFailureDetails) {
+    const usesShortForm = isShort && failures.length === 1
     const list = failures.map((failure, at) => `; error #${at}: ${failure}\n`).join('')
-    super(alone ? failures[0] : `client: etcd cluster is unavailable or misconfigured${list}`)
-    this.failures = alone ? [] : failures
+    super(usesShortForm ? failures[0] : `client: etcd cluster is unavailable or misconfigured${list}`)
+    this.failures = usesShortForm ? [] : failures
     this.isUnconnected = isUnconnected
-    this.isUnsure = isUnsure
-    this.notes = isUnsure ? [...hints, UNSURE] : hints
+    this.isOutcomeUnknown = isOutcomeUnknown
+    this.notes = isOutcomeUnknown ? [...hints, OUTCOME_UNKNOWN_NOTE] : hints
   }
 }
 
-/** Time ran out, an answer makes no sense, or the server says no: what that is called to users. */
-export class AskFailed extends Error {
+/** A request timed out, got an invalid response, or was refused. The message is shown to the user. */
+export class RequestFailed extends Error {
   override readonly name = 'AskFailed'
-  /** Ended by the limit on the whole command. */
-  readonly isOverdue: boolean
+  /** The limit of `--total-timeout` was exceeded. */
+  readonly isTotalTimeout: boolean
 
-  constructor(message: string, isOverdue = false) {
+  constructor(message: string, isTotalTimeout = false) {
     super(message)
-    this.isOverdue = isOverdue
+    this.isTotalTimeout = isTotalTimeout
   }
 }
 
 export const INVALID_JSON = 'client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint'
 
-/** The form in which commands on keys report an error. */
-export function reported(status: number, error: unknown): CommandFailed {
+/** Converts an error to the form in which the key commands report it. */
+export function keyCommandError(status: number, error: unknown): CommandFailed {
   if (error instanceof CommandFailed) return error
   const lines = [`Error:  ${messageOf(error)}`]
   if (error instanceof ClusterFailed) {
@@ -82,26 +80,26 @@ export function reported(status: number, error: unknown): CommandFailed {
   return new CommandFailed(status, ...lines)
 }
 
-/** The form in which commands on members, users and roles report one. */
-export function plain(error: unknown, before = ''): CommandFailed {
+/** Converts an error to the form in which the member, user and role commands report it. */
+export function adminCommandError(error: unknown, prefix = ''): CommandFailed {
   if (error instanceof CommandFailed) return error
   const notes = error instanceof ClusterFailed ? error.notes : []
-  return new CommandFailed(STATUS.wrong, before + messageOf(error), ...notes)
+  return new CommandFailed(STATUS.error, prefix + messageOf(error), ...notes)
 }
 
-/** Runs a command; a failure is printed and becomes the exit status. */
-export async function concluding(work: () => Promise<void>): Promise<void> {
+/** Runs a command. An error is printed and sets the exit status. */
+export async function runEtcdctlCommand(work: () => Promise<void>): Promise<void> {
   try {
     await work()
   } catch (error) {
-    const failed = plain(error)
+    const failed = adminCommandError(error)
     process.stderr.write(printableLines(failed.message))
-    hint(adviceOn(failed.message))
+    hint(hintForError(failed.message))
     process.exitCode = failed.status
   }
 }
 
-/** @throws what it is given when that is a fault of this program. */
+/** @throws the given value if it indicates a bug in this program. */
 function messageOf(error: unknown): string {
   if (!(error instanceof Error) || error instanceof TypeError) throw error
   return error.message

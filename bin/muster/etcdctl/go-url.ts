@@ -1,67 +1,66 @@
 /**
- * Paths, queries and forms as Go writes them, so that what `--debug` shows is what etcdctl would show.
- *
- * Owns: which characters are escaped where. A value may be any bytes.
+ * Encodes paths, queries and forms as Go does, so that `--debug` shows the same URLs as etcdctl. A value may contain any bytes.
  */
 
 import { Buffer } from 'node:buffer'
 import { posix } from 'node:path'
 
-/** Names and values; undefined ones are left out. */
-export type Pairs = Readonly<Record<string, string | Buffer | number | boolean | undefined>>
+/** Query or form parameters. Undefined values are omitted. */
+export type UrlParams = Readonly<Record<string, string | Buffer | number | boolean | undefined>>
 
-const PATH_PLAIN = /[\w.~$&+,/:;=@-]/
-const FORM_PLAIN = /[\w.~-]/
+const PATH_UNESCAPED = /[\w.~$&+,/:;=@-]/
+const FORM_UNESCAPED = /[\w.~-]/
 
-/** `/v2/keys` with a key: `..`, `.` and empty names are resolved within the key, a slash at the end stays. */
-export function keyUrl(key: string, query: Pairs): string {
-  const text = encodePairs(query)
-  return `${escaped(joined('/v2/keys', key), PATH_PLAIN, '%20')}${text === '' ? '' : `?${text}`}`
+/** Builds the `/v2/keys` URL of a key. `..`, `.` and empty segments are resolved within the key, and a trailing slash is kept. */
+export function keyUrl(key: string, query: UrlParams): string {
+  const text = encodeParams(query)
+  return `${percentEncode(joinPath('/v2/keys', key), PATH_UNESCAPED, '%20')}${text === '' ? '' : `?${text}`}`
 }
 
-/** A path below `/v2`, e.g. of a user. @throws RangeError on a name that would lead to another resource. */
+/** Builds a path below `/v2`, such as that of a user. @throws RangeError if a name would lead to another resource. */
 export function pathUrl(...names: readonly string[]): string {
-  const astray = names.find((name) => name.split('/').includes('..'))
-  if (astray !== undefined) throw new RangeError(`"${astray}" is not a name: it has ".." in it`)
-  return escaped(
-    joined('/v2', names.filter((name) => name !== '').join('/')).replace(/(?<=.)\/$/, ''),
-    PATH_PLAIN,
+  const invalidName = names.find((name) => name.split('/').includes('..'))
+  if (invalidName !== undefined) throw new RangeError(`"${invalidName}" is not a name: it has ".." in it`)
+  return percentEncode(
+    joinPath('/v2', names.filter((name) => name !== '').join('/')).replace(/(?<=.)\/$/, ''),
+    PATH_UNESCAPED,
     '%20',
   )
 }
 
-/** A query or a form, by name. */
-export function encodePairs(pairs: Pairs): string {
-  return Object.keys(pairs)
-    .filter((name) => pairs[name] !== undefined)
+/** Encodes a query or a form, sorted by name. */
+export function encodeParams(params: UrlParams): string {
+  return Object.keys(params)
+    .filter((name) => params[name] !== undefined)
     .sort()
-    .map((name) => `${name}=${formText(pairs[name] as string | Buffer | number | boolean)}`)
+    .map((name) => `${name}=${formText(params[name] as string | Buffer | number | boolean)}`)
     .join('&')
 }
 
-/** A path without `.`, `..` and empty names, as Go's `path.Clean` of what begins with a slash. */
+/** Removes `.`, `..` and empty segments, as Go's `path.Clean` does for an absolute path. */
 export function cleanPath(path: string): string {
   return posix.resolve('/', path)
 }
 
-function joined(prefix: string, path: string): string {
+function joinPath(prefix: string, path: string): string {
   const clean = cleanPath(prefix + cleanPath(path))
   return path.endsWith('/') ? `${clean}/` : clean
 }
 
 function formText(value: string | Buffer | number | boolean): string {
-  return escaped(Buffer.isBuffer(value) ? value : String(value), FORM_PLAIN, '+')
+  return percentEncode(Buffer.isBuffer(value) ? value : String(value), FORM_UNESCAPED, '+')
 }
 
-/** Into a buffer: a text that grows by `+=` takes 32 bytes of the heap for each byte of the value. */
-function escaped(text: string | Buffer, plain: RegExp, blank: string): string {
+/** Writes into a buffer, because a string built with `+=` takes 32 bytes of heap for each byte of the value. */
+function percentEncode(text: string | Buffer, unreserved: RegExp, encodedSpace: string): string {
   const bytes = Buffer.isBuffer(text) ? text : Buffer.from(text)
   const out = Buffer.allocUnsafe('%00'.length * bytes.length)
   let length = 0
   for (const byte of bytes) {
     const char = String.fromCharCode(byte)
-    if (byte < 128 && plain.test(char)) out[length++] = byte
-    else length += out.write(char === ' ' ? blank : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`, length)
+    if (byte < 128 && unreserved.test(char)) out[length++] = byte
+    else
+      length += out.write(char === ' ' ? encodedSpace : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`, length)
   }
   return out.toString('latin1', 0, length)
 }

@@ -1,4 +1,7 @@
-/** The administrator's folder: the description, the CAs, root's connection file, and the record of what `muster init` has written. */
+/**
+ * The `admin` folder of `muster init`. It holds the cluster description (`cluster.yaml`), the CAs, root's connection file, and a record of
+ * what was last written (`cluster.json`).
+ */
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -6,78 +9,78 @@ import { hashToken } from '../../../src/auth/token-text.ts'
 import { connectionText, readConnection } from '../../../src/client/transport/connection-file.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
 import type { RootToken } from '../../../src/server/config/member-folder.ts'
-import { Authority, newCa } from './authority.ts'
-import { Changes, Mode, makeFolder } from './changes.ts'
+import { CertificateAuthority, newCa } from './certificate-authority.ts'
 import {
   CA_NAMES,
   type CaName,
+  type ClusterDescription,
   DESCRIPTION_FILE,
-  type Description,
   defaultFiles,
-  edited,
   newDescription,
   parseDescription,
-  within,
+  setYamlValue,
+  withErrorContext,
 } from './description.ts'
-import { ADMIN, clientUrlOf, type Options, type Seat } from './seats.ts'
+import { ADMIN_FOLDER, clientUrlOf, type MemberSpec, type MusterdOptions } from './member-spec.ts'
+import { Mode, makeFolder, PendingFiles } from './pending-files.ts'
 
 export const CONNECTION_FILE = 'connection.json'
 export const RECORD_FILE = 'cluster.json'
 
-/** The oldest folders have only the first three fields, and no description. */
+/** The contents of `cluster.json`. Folders from the oldest releases have only the first three fields, and no `cluster.yaml`. */
 export interface ClusterRecord {
   readonly clusterToken: string
   readonly rootTokenHash: string
-  /** The members that have a folder. */
-  readonly seats: readonly Seat[]
+  /** The members that have a folder. `seats` is the field's name in the file. */
+  readonly seats: readonly MemberSpec[]
   readonly rootTokenSinceMs?: number
-  /** The cluster has been seen running, so its members may only join it. */
+  /** The cluster has been seen running, so members may only join it and must not bootstrap it again. */
   readonly isFounded?: boolean
   readonly isPlain?: boolean
-  /** As in `PeerRules`. */
+  /** Revoked certificates by member name, as in `PeerRules`. */
   readonly revoked?: Readonly<Record<string, string>>
-  /** What was last written, by which edits by hand are recognized. */
-  readonly options?: Readonly<Record<string, Options>>
+  /** The options last written for each member, used to detect manual edits. */
+  readonly options?: Readonly<Record<string, MusterdOptions>>
   readonly endpoints: readonly string[]
 }
 
 export class AdminFolder {
   readonly path: string
-  description: Description
+  description: ClusterDescription
   record: ClusterRecord
   readonly #directory: string
   #text: string
-  /** A description that no command has edited keeps its bytes. */
+  /** The description file is rewritten only if a command has edited it. */
   #isEdited: boolean
 
-  /** @param text of a description that is not in its file yet. */
+  /** @param text The text of a description that has not been written to its file yet. */
   private constructor(directory: string, record: ClusterRecord, text?: string) {
     this.#directory = directory
-    this.path = join(directory, ADMIN)
+    this.path = join(directory, ADMIN_FOLDER)
     this.record = record
     const file = this.file(DESCRIPTION_FILE)
-    this.#text = text ?? within(file, () => readTextFile(file))
+    this.#text = text ?? withErrorContext(file, () => readTextFile(file))
     this.#isEdited = text !== undefined
-    this.description = within(file, () => parseDescription(this.#text))
+    this.description = withErrorContext(file, () => parseDescription(this.#text))
   }
 
-  /** @param rootToken is asked for once it is clear that it can be saved. @throws RangeError if any folder of this cluster exists. */
+  /** @param rootToken Called only once it is clear that the token can be saved. @throws RangeError if any folder of this cluster exists. */
   static async create(
     directory: string,
-    seats: readonly Seat[],
+    specs: readonly MemberSpec[],
     rootToken: () => string | Promise<string>,
   ): Promise<AdminFolder> {
-    const path = join(directory, ADMIN)
-    const refusal = (taken: string): Error =>
+    const path = join(directory, ADMIN_FOLDER)
+    const existsError = (existing: string): Error =>
       new RangeError(
-        `${taken} exists, and is left as it is: run muster init without members to update it, or use another --dir for another cluster`,
+        `${existing} exists, and is left as it is: run muster init without members to update it, or use another --dir for another cluster`,
       )
-    const taken = [path, ...seats.map(({ name }) => join(directory, name))].find((one) => existsSync(one))
-    if (taken !== undefined) throw refusal(taken)
+    const existing = [path, ...specs.map(({ name }) => join(directory, name))].find((one) => existsSync(one))
+    if (existing !== undefined) throw existsError(existing)
     const token = await rootToken()
-    // Of two that run at once, one fails here.
-    if (!(await makeFolder(path))) throw refusal(path)
-    const changes = new Changes()
+    // If two runs race, one of them fails here.
+    if (!(await makeFolder(path))) throw existsError(path)
+    const changes = new PendingFiles()
     for (const name of CA_NAMES) {
       const [{ cert, key }, files] = [await newCa(name), defaultFiles(name)]
       await changes.set(join(path, files.key), key, Mode.secret)
@@ -85,7 +88,7 @@ export class AdminFolder {
       if (name === 'ca')
         await changes.set(
           join(path, CONNECTION_FILE),
-          connectionText({ endpoints: seats.map(clientUrlOf), ca: cert, token }),
+          connectionText({ endpoints: specs.map(clientUrlOf), ca: cert, token }),
           Mode.secret,
         )
     }
@@ -94,27 +97,30 @@ export class AdminFolder {
       clusterToken: randomUUID(),
       rootTokenHash: hashToken(token),
       rootTokenSinceMs: Date.now(),
-      seats,
-      endpoints: seats.map(clientUrlOf),
+      seats: specs,
+      endpoints: specs.map(clientUrlOf),
     }
-    return new AdminFolder(directory, record, newDescription(seats))
+    return new AdminFolder(directory, record, newDescription(specs))
   }
 
   /** @throws RangeError */
   static open(directory: string): AdminFolder {
-    const record = within(`${directory} is not a folder of muster init; name the right one with --dir`, () => {
-      const read = JSON.parse(readTextFile(join(directory, ADMIN, RECORD_FILE))) as ClusterRecord
-      if (typeof read.clusterToken === 'string' && Array.isArray(read.seats))
-        return { ...read, endpoints: read.endpoints ?? read.seats.map(clientUrlOf) }
-      throw new RangeError(`${RECORD_FILE} is damaged`)
-    })
-    if (record.options !== undefined || existsSync(join(directory, ADMIN, DESCRIPTION_FILE)))
+    const record = withErrorContext(
+      `${directory} is not a folder of muster init; name the right one with --dir`,
+      () => {
+        const read = JSON.parse(readTextFile(join(directory, ADMIN_FOLDER, RECORD_FILE))) as ClusterRecord
+        if (typeof read.clusterToken === 'string' && Array.isArray(read.seats))
+          return { ...read, endpoints: read.endpoints ?? read.seats.map(clientUrlOf) }
+        throw new RangeError(`${RECORD_FILE} is damaged`)
+      },
+    )
+    if (record.options !== undefined || existsSync(join(directory, ADMIN_FOLDER, DESCRIPTION_FILE)))
       return new AdminFolder(directory, record)
-    // A folder without a description is migrated. Its operator may have opened the cluster to guests on purpose.
+    // Migrate a folder that has no description. Logins are not enforced, because the operator may have allowed guest access on purpose.
     return new AdminFolder(
       directory,
       record,
-      edited(newDescription(record.seats), ['options', 'enforce-login'], 'false'),
+      setYamlValue(newDescription(record.seats), ['options', 'enforce-login'], 'false'),
     )
   }
 
@@ -122,37 +128,37 @@ export class AdminFolder {
     return join(this.path, name)
   }
 
-  folderOf({ name }: Pick<Seat, 'name'>): string {
+  folderOf({ name }: Pick<MemberSpec, 'name'>): string {
     return join(this.#directory, name)
   }
 
-  authority(name: CaName): Promise<Authority> {
-    return Authority.read(name, this.path, this.description[name])
+  readCa(name: CaName): Promise<CertificateAuthority> {
+    return CertificateAuthority.read(name, this.path, this.description[name])
   }
 
-  /** Changes the description, until `save` only in memory. Undefined removes the field. */
+  /** Changes a field of the description, in memory only until `save`. An undefined value removes the field. */
   edit(path: readonly string[], value: string | object | undefined): void {
-    this.#text = edited(this.#text, path, value)
+    this.#text = setYamlValue(this.#text, path, value)
     this.#isEdited = true
     this.description = parseDescription(this.#text)
   }
 
-  note(fields: Partial<ClusterRecord>): void {
+  updateRecord(fields: Partial<ClusterRecord>): void {
     this.record = { ...this.record, ...fields }
   }
 
-  /** Takes the token in root's connection file into the record. That file may be kept elsewhere. */
-  noteRootToken(): RootToken {
+  /** Records the hash of the token in root's connection file, if that file exists. The operator may keep it elsewhere. */
+  recordRootToken(): RootToken {
     const file = this.file(CONNECTION_FILE)
     const token = existsSync(file) ? readConnection(file).token : undefined
-    // Only a running cluster hands out another token.
+    // Only a running cluster can have issued a different token.
     if (token !== undefined && hashToken(token) !== this.record.rootTokenHash)
-      this.note({ rootTokenHash: hashToken(token), rootTokenSinceMs: Date.now(), isFounded: true })
+      this.updateRecord({ rootTokenHash: hashToken(token), rootTokenSinceMs: Date.now(), isFounded: true })
     return { hash: this.record.rootTokenHash, sinceMs: this.record.rootTokenSinceMs ?? 0 }
   }
 
-  /** Writes the changes, and the record last: a run that was interrupted is then repeated. */
-  async save(changes: Changes): Promise<void> {
+  /** Writes the changes. The record is written last, so that the next run repeats an interrupted one. */
+  async save(changes: PendingFiles): Promise<void> {
     if (this.#isEdited) await changes.set(this.file(DESCRIPTION_FILE), this.#text)
     await changes.setJson(this.file(RECORD_FILE), this.record, Mode.secret)
     await changes.write()

@@ -1,25 +1,27 @@
-/** `muster init --adopt`: describes a cluster that runs without TLS, as the first step of securing it. */
+/** `muster init --adopt`: creates the description of a running cluster that has no TLS, as the first step of securing it. */
 
 import type { Member } from '../../../src/client/cluster/members.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { parseEndpoint } from '../../../src/server/config/urls.ts'
-import { ask, askForAccess } from '../users/access-api.ts'
+import { postAccess, requestJson } from '../users/access-api.ts'
 import { AdminFolder } from './admin-folder.ts'
-import { within } from './description.ts'
-import { hostOf, type Seat, withSeat } from './seats.ts'
+import { withErrorContext } from './description.ts'
+import { appendSpec, type MemberSpec, parseHost } from './member-spec.ts'
 
 export async function adopt(client: ClusterClient, directory: string): Promise<AdminFolder> {
-  let seats: readonly Seat[] = []
+  let specs: readonly MemberSpec[] = []
   for (const member of (await client.members.list()).toSorted((a, b) => a.name.localeCompare(b.name)))
-    seats = within(`cannot adopt the member ${member.name || member.id}`, () => withSeat(seats, seatOf(member)))
-  const admin = await AdminFolder.create(directory, seats, () => rootToken(client))
+    specs = withErrorContext(`cannot adopt the member ${member.name || member.id}`, () =>
+      appendSpec(specs, specOf(member)),
+    )
+  const admin = await AdminFolder.create(directory, specs, () => createRootToken(client))
   admin.edit(['plain'], 'true')
-  admin.note({ isFounded: true })
+  admin.updateRecord({ isFounded: true })
   return admin
 }
 
-function seatOf({ name, clientURLs, peerURLs }: Member): Seat {
+function specOf({ name, clientURLs, peerURLs }: Member): MemberSpec {
   if ([...clientURLs, ...peerURLs].some((url) => url.startsWith('https:')))
     throw new RangeError('it has TLS already. Keep its certificates, and see docs/tls.md and docs/users.md')
   const [client, peer] = [clientURLs, peerURLs].map((urls) => {
@@ -27,14 +29,20 @@ function seatOf({ name, clientURLs, peerURLs }: Member): Seat {
     return endpoints.find(({ host }) => !/^(localhost$|127\.|::1$)/.test(host)) ?? endpoints[0]
   })
   if (client === undefined || peer === undefined) throw new RangeError('it has never run. Start it, or remove it')
-  return { name, host: hostOf(client.host), clientPort: client.port, peerHost: hostOf(peer.host), peerPort: peer.port }
+  return {
+    name,
+    host: parseHost(client.host),
+    clientPort: client.port,
+    peerHost: parseHost(peer.host),
+    peerPort: peer.port,
+  }
 }
 
-async function rootToken(client: ClusterClient): Promise<string> {
-  const add = () => ask<{ token: string }>(client, 'POST', 'tokens', { user: 'root', note: 'initial token' })
+async function createRootToken(client: ClusterClient): Promise<string> {
+  const add = () => requestJson<{ token: string }>(client, 'POST', 'tokens', { user: 'root', note: 'initial token' })
   const { token } = await add().catch(async (error: unknown) => {
     if (!(error instanceof ApiError) || error.status !== 404) throw error
-    await askForAccess(client, { users: [{ user: 'root', roles: ['root'] }], roles: [] })
+    await postAccess(client, { users: [{ user: 'root', roles: ['root'] }], roles: [] })
     return add()
   })
   return token

@@ -1,33 +1,36 @@
-/** `admin/cluster.yaml`: the cluster as its administrator wants it. Commands that edit it keep its comments. */
+/** Parses and edits `admin/cluster.yaml`, the description of the desired cluster. Edits preserve its comments. */
 import * as v from 'valibot'
 import { parseWith } from '../../../src/platform/schema.ts'
 import { readYaml, readYamlToEdit } from '../../../src/platform/yaml-text.ts'
 import { parseEndpoint } from '../../../src/server/config/urls.ts'
-import { AS_TEXT, converted, fields, named, readTextYaml } from '../cli/yaml-schema.ts'
-import { CLIENT_PORT, hostOf, type Options, type Seat, withSeat } from './seats.ts'
+import { AS_TEXT, convertWith, nameMap, objectOf, readTextYaml } from '../cli/yaml-schema.ts'
+import { appendSpec, CLIENT_PORT, type MemberSpec, type MusterdOptions, parseHost } from './member-spec.ts'
 
 export const DESCRIPTION_FILE = 'cluster.yaml'
 export const DAYS_MAX = 3650
 const DAYS_DEFAULT = 365
-/** Clients trust the first, which signs only servers. Members trust the second, so nothing that a client has opens a peer port. */
+/**
+ * Clients trust the first CA, which signs only server certificates. Members trust the second, so no client certificate is accepted on a
+ * peer port.
+ */
 export const CA_NAMES = ['ca', 'peer-ca'] as const
 export type CaName = (typeof CA_NAMES)[number]
 
-/** Paths, relative to the administrator's folder. */
+/** Paths relative to the `admin` folder. */
 export interface CaFiles {
   readonly cert: string
   readonly key: string
 }
 
-export interface Description extends Readonly<Record<CaName, CaFiles>> {
-  readonly seats: readonly Seat[]
+export interface ClusterDescription extends Readonly<Record<CaName, CaFiles>> {
+  readonly specs: readonly MemberSpec[]
   readonly names: readonly string[]
-  /** Undefined: those of the members. */
+  /** The endpoints for connection files. If undefined, the members' client URLs are used. */
   readonly endpoints: readonly string[] | undefined
   readonly days: number
-  /** The cluster is on its way to TLS, and still serves without it too. */
+  /** The cluster is migrating to TLS and still serves plain HTTP too. */
   readonly isPlain: boolean
-  readonly options: Options
+  readonly options: MusterdOptions
 }
 
 const TEMPLATE = `# The description of this cluster. After a change, run: muster init
@@ -53,11 +56,11 @@ options: {}
 const TEXT = v.string('expected a single value')
 const HOST = v.pipe(
   TEXT,
-  converted((text: string) => hostOf(text)),
+  convertWith((text: string) => parseHost(text)),
 )
 const PORT = v.optional(v.pipe(TEXT, v.transform(Number)))
 
-/** One value counts as a list. Undefined: it is empty. */
+/** A list schema that also accepts a single value. An empty list becomes undefined. */
 function listOf(item: v.GenericSchema<string>) {
   return v.pipe(
     v.optional(v.unknown(), []),
@@ -68,12 +71,12 @@ function listOf(item: v.GenericSchema<string>) {
 }
 
 const OPTIONS = v.pipe(
-  named(listOf(TEXT)),
+  nameMap(listOf(TEXT)),
   v.transform(
-    (options): Options => Object.fromEntries([...options].map(([flag, values = []]) => [flag, values.join()])),
+    (options): MusterdOptions => Object.fromEntries([...options].map(([flag, values = []]) => [flag, values.join()])),
   ),
 )
-const MEMBER = fields({
+const MEMBER = objectOf({
   host: HOST,
   'client-port': PORT,
   'peer-port': PORT,
@@ -81,18 +84,18 @@ const MEMBER = fields({
   listen: listOf(
     v.pipe(
       TEXT,
-      converted((text: string) => hostOf(text, true)),
+      convertWith((text: string) => parseHost(text, true)),
     ),
   ),
   names: listOf(HOST),
   options: OPTIONS,
 })
-const CA = fields({ cert: v.exactOptional(TEXT), key: v.exactOptional(TEXT) })
-const DESCRIPTION = fields({
-  members: named(MEMBER),
+const CA = objectOf({ cert: v.exactOptional(TEXT), key: v.exactOptional(TEXT) })
+const DESCRIPTION = objectOf({
+  members: nameMap(MEMBER),
   names: listOf(HOST),
-  endpoints: listOf(v.pipe(TEXT, converted(endpointOf))),
-  'certificate-days': v.pipe(v.optional(TEXT, `${DAYS_DEFAULT}`), converted(daysOf)),
+  endpoints: listOf(v.pipe(TEXT, convertWith(endpointOf))),
+  'certificate-days': v.pipe(v.optional(TEXT, `${DAYS_DEFAULT}`), convertWith(daysOf)),
   ca: CA,
   'peer-ca': CA,
   plain: v.optional(v.picklist(['true', 'false'], 'expected true or false')),
@@ -103,12 +106,12 @@ export function defaultFiles(name: string): CaFiles {
   return { cert: `${name}.pem`, key: `${name}-key.pem` }
 }
 
-export function newDescription(seats: readonly Seat[]): string {
-  return edited(TEMPLATE, ['members'], new Map(seats.map((seat) => [seat.name, entryOf(seat)])))
+export function newDescription(specs: readonly MemberSpec[]): string {
+  return setYamlValue(TEMPLATE, ['members'], new Map(specs.map((spec) => [spec.name, memberEntryOf(spec)])))
 }
 
-/** What stands under the name of a member. */
-export function entryOf({ host, peerHost = host, clientPort, peerPort }: Seat): object {
+/** Returns a member's entry in `cluster.yaml`, without default values. */
+export function memberEntryOf({ host, peerHost = host, clientPort, peerPort }: MemberSpec): object {
   return {
     host,
     ...(peerHost !== host && { 'peer-host': peerHost }),
@@ -117,23 +120,23 @@ export function entryOf({ host, peerHost = host, clientPort, peerPort }: Seat): 
   }
 }
 
-/** The YAML with one value set. Undefined removes it. */
-export function edited(text: string, path: readonly string[], value: string | object | undefined): string {
+/** Returns the YAML text with one value set. An undefined value removes the field. */
+export function setYamlValue(text: string, path: readonly string[], value: string | object | undefined): string {
   const document = readYamlToEdit(text, AS_TEXT)
   if (value === undefined) document.deleteIn(path)
   else document.setIn(path, value)
   return document.toString({ lineWidth: 0 })
 }
 
-export function documentOf(text: string): ReturnType<typeof readYaml> {
+export function parseYamlDocument(text: string): ReturnType<typeof readYaml> {
   return readYaml(text, AS_TEXT)
 }
 
-/** Throws an error that names the field. */
-export function parseDescription(text: string): Description {
+/** Throws an error that names the invalid field. */
+export function parseDescription(text: string): ClusterDescription {
   const given = parseWith(DESCRIPTION, readTextYaml(text))
   if (given.members.size === 0) throw new RangeError('members: expected at least one')
-  let seats: readonly Seat[] = []
+  let specs: readonly MemberSpec[] = []
   for (const [name, member] of given.members) {
     const {
       'client-port': clientPort = CLIENT_PORT,
@@ -141,10 +144,12 @@ export function parseDescription(text: string): Description {
       'peer-host': peerHost,
       ...rest
     } = member
-    seats = within(`members: ${name}`, () => withSeat(seats, { name, clientPort, peerPort, peerHost, ...rest }))
+    specs = withErrorContext(`members: ${name}`, () =>
+      appendSpec(specs, { name, clientPort, peerPort, peerHost, ...rest }),
+    )
   }
   return {
-    seats,
+    specs,
     names: given.names ?? [],
     endpoints: given.endpoints,
     days: given['certificate-days'],
@@ -155,12 +160,12 @@ export function parseDescription(text: string): Description {
   }
 }
 
-/** Puts the place in front of an error. */
-export function within<T>(place: string, read: () => T): T {
+/** Runs `read`, and prefixes the message of any error with `context`. */
+export function withErrorContext<T>(context: string, read: () => T): T {
   try {
     return read()
   } catch (error) {
-    throw new RangeError(`${place}: ${(error as Error).message}`, { cause: error })
+    throw new RangeError(`${context}: ${(error as Error).message}`, { cause: error })
   }
 }
 

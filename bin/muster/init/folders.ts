@@ -1,4 +1,7 @@
-/** Works out the files that make the members' folders and the connection files agree with the description, and what to copy where. */
+/**
+ * Plans the file changes that make the members' folders and the connection files match the description, and lists what the operator has to
+ * copy.
+ */
 
 import { X509Certificate } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
@@ -7,96 +10,96 @@ import { readConnection } from '../../../src/client/transport/connection-file.ts
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
 import { FolderFile, type PeerRules } from '../../../src/server/config/member-folder.ts'
-import { failureText, say } from '../cli/exit.ts'
+import { formatError, printNotice } from '../cli/exit.ts'
 import { hint } from '../cli/hints.ts'
 import { type AdminFolder, CONNECTION_FILE, RECORD_FILE } from './admin-folder.ts'
-import { type Authority, BACKDATED_MS } from './authority.ts'
-import { Changes, Mode, textAt } from './changes.ts'
+import { BACKDATED_MS, type CertificateAuthority } from './certificate-authority.ts'
 import type { CaName } from './description.ts'
 import { advertisedPeerUrl, optionsFor, updateOptions } from './member-options.ts'
-import { clientUrlOf, type Options, type Seat } from './seats.ts'
+import { clientUrlOf, type MemberSpec, type MusterdOptions } from './member-spec.ts'
+import { Mode, PendingFiles, readIfExists } from './pending-files.ts'
 
-/** Certificates have whole seconds. */
+/** Certificate times have a resolution of one second. */
 const SECOND_MS = 1000
 
-export interface Plan {
-  readonly changes: Changes
-  /** What the operator has to do once they are written. */
+export interface InitPlan {
+  readonly changes: PendingFiles
+  /** Instructions for the operator, to follow once the files are written. */
   readonly steps: readonly string[]
 }
 
-export interface PlanOptions {
+export interface FolderPlanOptions {
   readonly days?: number | undefined
-  /** Default: all that are described. */
-  readonly seats?: readonly Seat[]
-  /** The `initial-cluster` of a member that has yet to join. It must match the running cluster. */
-  readonly clusterToJoin?: (seat: Seat) => readonly string[] | undefined
-  /** Where members serve now, which may not have moved yet. */
+  /** Defaults to all members in the description. */
+  readonly specs?: readonly MemberSpec[]
+  /** Returns the `initial-cluster` of a member that has yet to join. It must match the running cluster. */
+  readonly clusterToJoin?: (spec: MemberSpec) => readonly string[] | undefined
+  /** The URLs at which members currently serve. A member may not have moved to its described address yet. */
   readonly servingUrls?: readonly string[]
 }
 
-/** Brings the record up to date too. `AdminFolder.save` writes both. */
-export async function planFolders(admin: AdminFolder, given: PlanOptions): Promise<Plan> {
+/** Also updates the record in memory. `AdminFolder.save` writes both the files and the record. */
+export async function planFolders(admin: AdminFolder, planOptions: FolderPlanOptions): Promise<InitPlan> {
   const { description } = admin
-  const { seats = description.seats, servingUrls = [] } = given
-  const [changes, cas, rootToken] = [new Changes(), await authoritiesOf(admin), admin.noteRootToken()]
-  for (const { name } of admin.record.seats) if (!seats.some((seat) => seat.name === name)) revoke(admin, name)
-  const cluster = seats.map((seat) => `${seat.name}=${advertisedPeerUrl(seat, description.isPlain)}`)
-  const options: Record<string, Options> = {}
+  const { specs = description.specs, servingUrls = [] } = planOptions
+  const [changes, cas, rootToken] = [new PendingFiles(), await readCas(admin), admin.recordRootToken()]
+  for (const { name } of admin.record.seats) if (!specs.some((spec) => spec.name === name)) revoke(admin, name)
+  const cluster = specs.map((spec) => `${spec.name}=${advertisedPeerUrl(spec, description.isPlain)}`)
+  const options: Record<string, MusterdOptions> = {}
   const steps: string[] = []
-  for (const seat of seats) {
-    const folder = admin.folderOf(seat)
-    const wanted = optionsFor(admin, seat, given.clusterToJoin?.(seat) ?? cluster)
-    options[seat.name] = wanted
-    await updateCertificates(admin, seat, cas, changes, given)
+  for (const spec of specs) {
+    const folder = admin.folderOf(spec)
+    const wanted = optionsFor(admin, spec, planOptions.clusterToJoin?.(spec) ?? cluster)
+    options[spec.name] = wanted
+    await updateCertificates(admin, spec, cas, changes, planOptions)
     await changes.setJson(join(folder, FolderFile.rootToken), rootToken)
-    const restarts = await updateOptions(admin, seat, wanted, changes)
+    const restarts = await updateOptions(admin, spec, wanted, changes)
     const files = changes.pathsIn(folder).map((path) => basename(path))
-    if (!admin.record.seats.some(({ name }) => name === seat.name)) {
+    if (!admin.record.seats.some(({ name }) => name === spec.name)) {
       const expected =
-        given.clusterToJoin?.(seat) === undefined ? `${seat.name} is new` : `The cluster expects ${seat.name}`
+        planOptions.clusterToJoin?.(spec) === undefined ? `${spec.name} is new` : `The cluster expects ${spec.name}`
       steps.push(
-        `${expected}. Copy its folder to ${seat.host}, and start it there:`,
+        `${expected}. Copy its folder to ${spec.host}, and start it there:`,
         `  ${commandLine(['musterd', '--config-file', folder])}`,
       )
     } else if (files.length > 0) {
-      const then = restarts ? 'and restart the member when all others are healthy' : 'which needs no restart'
-      steps.push(`Copy ${folder} to ${seat.host}, ${then}. Changed: ${files.join(', ')}`)
+      const restartAdvice = restarts ? 'and restart the member when all others are healthy' : 'which needs no restart'
+      steps.push(`Copy ${folder} to ${spec.host}, ${restartAdvice}. Changed: ${files.join(', ')}`)
     }
   }
-  const endpoints = description.endpoints ?? [...new Set([...seats.map(clientUrlOf), ...servingUrls])]
+  const endpoints = description.endpoints ?? [...new Set([...specs.map(clientUrlOf), ...servingUrls])]
   steps.push(...(await updateConnections(admin, endpoints, cas[0], changes)))
-  admin.note({ seats, options, endpoints, isPlain: description.isPlain })
+  admin.updateRecord({ seats: specs, options, endpoints, isPlain: description.isPlain })
   return { changes, steps }
 }
 
-/** New certificates, and no options: a folder may have been moved to its machine, and edited there. */
-export async function planRenewal(admin: AdminFolder, days: number | undefined): Promise<Plan> {
-  const [changes, cas] = [new Changes(), await authoritiesOf(admin)]
+/** Plans new certificates without touching the options, because a folder may have been moved to its machine and edited there. */
+export async function planRenewal(admin: AdminFolder, days: number | undefined): Promise<InitPlan> {
+  const [changes, cas] = [new PendingFiles(), await readCas(admin)]
   const steps: string[] = []
-  const further = new Set<string>()
-  for (const seat of admin.record.seats) {
-    const folder = admin.folderOf(seat)
-    const end = new Date(await updateCertificates(admin, seat, cas, changes, { days, renews: true }))
+  const otherFiles = new Set<string>()
+  for (const spec of admin.record.seats) {
+    const folder = admin.folderOf(spec)
+    const end = new Date(await updateCertificates(admin, spec, cas, changes, { days, renews: true }))
     steps.push(`${folder} has a new server.pem and peer.pem, valid until ${end.toISOString().slice(0, 10)}.`)
     for (const path of changes.pathsIn(folder))
-      if (!/^(server|peer)\.pem$/.test(basename(path))) further.add(basename(path))
+      if (!/^(server|peer)\.pem$/.test(basename(path))) otherFiles.add(basename(path))
   }
   steps.push(
     "Copy both files into each member's folder on its machine. Members take them up within seconds, without a restart.",
   )
-  if (further.size > 0) steps.push(`Before that, copy these to all members: ${[...further].join(', ')}`)
+  if (otherFiles.size > 0) steps.push(`Before that, copy these to all members: ${[...otherFiles].join(', ')}`)
   steps.push(...(await updateConnections(admin, undefined, cas[0], changes)))
   return { changes, steps }
 }
 
-/** Forgets a member, and revokes all certificates that it has had. */
+/** Removes a member from the record, and revokes all certificates that it has had. */
 export function revoke(admin: AdminFolder, name: string): void {
-  const { revoked, seats } = admin.record
+  const { revoked, seats: specs } = admin.record
   const limitMs = Math.max(earliestMs(admin, name), Math.floor((Date.now() - BACKDATED_MS) / SECOND_MS) * SECOND_MS)
-  admin.note({
+  admin.updateRecord({
     revoked: { ...revoked, [name]: new Date(limitMs).toISOString() },
-    seats: seats.filter((seat) => seat.name !== name),
+    seats: specs.filter((spec) => spec.name !== name),
   })
 }
 
@@ -106,74 +109,74 @@ function earliestMs({ record }: AdminFolder, name: string): number {
 
 export function hostsFor(
   { description }: AdminFolder,
-  { host, peerHost = host, names = [] }: Seat,
+  { host, peerHost = host, names = [] }: MemberSpec,
   ca: CaName,
 ): readonly string[] {
   return ca === 'ca' ? [host, ...names, ...description.names] : [peerHost]
 }
 
-type Authorities = readonly [client: Authority, peer: Authority]
+type CaPair = readonly [client: CertificateAuthority, peer: CertificateAuthority]
 
-async function authoritiesOf(admin: AdminFolder): Promise<Authorities> {
-  const [client, peer] = [await admin.authority('ca'), await admin.authority('peer-ca')]
+async function readCas(admin: AdminFolder): Promise<CaPair> {
+  const [client, peer] = [await admin.readCa('ca'), await admin.readCa('peer-ca')]
   if (client.key === peer.key)
-    say('ca and peer-ca are the same, so a client with a certificate of that CA can pose as a member')
+    printNotice('ca and peer-ca are the same, so a client with a certificate of that CA can pose as a member')
   return [client, peer]
 }
 
-/** @returns when the first of the two expires. */
+/** @returns the time at which the first of the member's two certificates expires. */
 async function updateCertificates(
   admin: AdminFolder,
-  seat: Seat,
-  [client, peer]: Authorities,
-  changes: Changes,
+  spec: MemberSpec,
+  [client, peer]: CaPair,
+  changes: PendingFiles,
   { days = admin.description.days, renews = false }: { readonly days?: number | undefined; readonly renews?: boolean },
 ): Promise<number> {
-  const folder = admin.folderOf(seat)
+  const folder = admin.folderOf(spec)
   const rules: PeerRules = { revoked: admin.record.revoked ?? {}, issuers: peer.issuers }
   await changes.setJson(join(folder, FolderFile.peerRules), rules)
   let endMs = Number.POSITIVE_INFINITY
   for (const ca of [client, peer]) {
     const file = ca === client ? 'server.pem' : 'peer.pem'
     const caPath = join(folder, `${ca.name}.pem`)
-    if ((await textAt(caPath))?.includes(String(ca.signer)) === false)
+    if ((await readIfExists(caPath))?.includes(String(ca.signer)) === false)
       hint(
         `members do not know this ${ca.name} yet. If they run, new connections fail until all files are copied; --replace-ca trust avoids that`,
       )
     await changes.set(caPath, ca.trusted.join(''))
-    const order = {
-      name: seat.name,
-      hosts: hostsFor(admin, seat, ca.name),
+    const request = {
+      name: spec.name,
+      hosts: hostsFor(admin, spec, ca.name),
       days,
-      earliestMs: earliestMs(admin, seat.name),
+      earliestMs: earliestMs(admin, spec.name),
     }
-    const present = (await textAt(join(folder, file))) ?? ''
-    const pem = !renews && ca.fulfils(present, order) ? present : await ca.issue(order)
+    const current = (await readIfExists(join(folder, file))) ?? ''
+    const pem = !renews && ca.isUpToDate(current, request) ? current : await ca.issue(request)
     await changes.set(join(folder, file), pem, Mode.secret)
     endMs = Math.min(endMs, new X509Certificate(pem).validToDate.getTime())
   }
   return endMs
 }
 
-/** Those in the administrator's folder. Endpoints that were entered by hand stay. */
+/** Updates the connection files in the `admin` folder. Endpoints that were added by hand are kept. */
 async function updateConnections(
   admin: AdminFolder,
   wanted: readonly string[] | undefined,
-  client: Authority,
-  changes: Changes,
+  client: CertificateAuthority,
+  changes: PendingFiles,
 ): Promise<readonly string[]> {
   const earlier = admin.record.endpoints
   const steps: string[] = []
   for (const name of (await readdir(admin.path)).filter((one) => one.endsWith('.json') && one !== RECORD_FILE)) {
     const file = admin.file(name)
     try {
-      const present = readConnection(file)
-      const own = present.endpoints.filter((url) => !earlier.includes(url))
+      const current = readConnection(file)
+      const manualEndpoints = current.endpoints.filter((url) => !earlier.includes(url))
       const endpoints =
-        wanted === undefined || own.length === present.endpoints.length
-          ? present.endpoints
-          : [...new Set([...wanted, ...own])]
-      const fields = { ...JSON.parse(readTextFile(file)), endpoints, ca: present.ca && client.trusted.join('') }
+        wanted === undefined || manualEndpoints.length === current.endpoints.length
+          ? current.endpoints
+          : [...new Set([...wanted, ...manualEndpoints])]
+      const fields = { ...JSON.parse(readTextFile(file)), endpoints, ca: current.ca && client.trusted.join('') }
       if (!(await changes.setJson(file, fields, Mode.secret))) continue
       steps.push(
         name === CONNECTION_FILE
@@ -181,7 +184,7 @@ async function updateConnections(
           : `Copy ${file} to the machines that use it.`,
       )
     } catch (error) {
-      say(`not updated: ${failureText(error as Error)}`)
+      printNotice(`not updated: ${formatError(error as Error)}`)
     }
   }
   return steps

@@ -1,19 +1,19 @@
-/** `muster init`: one folder for each member of a secure cluster, kept in line with the description in the administrator's folder. */
+/** `muster init`: creates one folder for each member of a secure cluster, and keeps the folders in line with `admin/cluster.yaml`. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { newToken } from '../../../src/auth/token-text.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { wholeNumber } from '../cli/connection.ts'
-import { EXIT, runCommand, say } from '../cli/exit.ts'
-import { print, withClient } from '../config/run.ts'
+import { EXIT, printNotice, runCommand } from '../cli/exit.ts'
+import { printLines, withClient } from '../config/shared.ts'
 import { AdminFolder, CONNECTION_FILE } from './admin-folder.ts'
 import { adopt } from './adopt.ts'
 import { DAYS_MAX, DESCRIPTION_FILE } from './description.ts'
-import { type Plan, planFolders, planRenewal } from './folders.ts'
-import { planAddition, planRemoval, planUpdate, type Run } from './membership.ts'
+import { type InitPlan, planFolders, planRenewal } from './folders.ts'
+import { ADMIN_FOLDER, type MemberSpec, parseMemberArg } from './member-spec.ts'
+import { type InitContext, planAddition, planRemoval, planUpdate } from './membership.ts'
 import { CA_STEPS, planCaStep } from './replace-ca.ts'
-import { ADMIN, oneMoreSeat, type Seat } from './seats.ts'
 
 interface InitFlags {
   readonly dir: string
@@ -40,52 +40,51 @@ Examples:
 
 Exit status: 0 done; 1 failed; 2 usage error.`
 
-/** Adds the command. */
 export function addInit(program: Command): void {
   const command = program
     .command('init')
     .description('set up a secure cluster, and keep its folders up to date')
-    .argument('[NAME=HOST...]', 'the members; HOST may end in :CLIENT_PORT or :CLIENT_PORT:PEER_PORT', oneMoreSeat)
+    .argument('[NAME=HOST...]', 'the members; HOST may end in :CLIENT_PORT or :CLIENT_PORT:PEER_PORT', parseMemberArg)
     .option('--dir <DIR>', 'directory for the folders of the members and the administrator', 'muster-cluster')
     .option(
       '--days <N>',
       'how long new certificates are valid (default: certificate-days in cluster.yaml, or 365)',
       wholeNumber(1, DAYS_MAX),
     )
-  const jobs = [
+  const modes = [
     new Option('--add', 'add one member to the running cluster, and write its folder'),
     new Option('--remove <NAME>', 'remove a member, and revoke its certificate'),
     new Option('--renew', 'write new certificates for all members'),
     new Option('--replace-ca <STEP>', 'take one step in replacing the CAs').choices(Object.keys(CA_STEPS)),
     new Option('--adopt', 'write folders for the cluster at --endpoints, which runs without TLS'),
   ]
-  for (const [at, job] of jobs.entries())
-    command.addOption(job.conflicts(jobs.slice(0, at).map((other) => other.attributeName())))
-  command.addHelpText('after', HELP).action(async (seats: readonly Seat[], flags: InitFlags) => {
-    const job = jobs.find((one) => one.attributeName() in flags)?.long
-    const needsSeat = job === undefined ? !existsSync(join(flags.dir, ADMIN)) : job === '--add'
-    if (needsSeat && seats.length === 0) command.error('error: name the members, as in a=10.0.0.1')
-    if (job === '--add' && seats.length > 1) command.error('error: add one member at a time')
-    if (job !== undefined && !needsSeat && seats.length > 0) command.error(`error: ${job} takes no members`)
+  for (const [at, mode] of modes.entries())
+    command.addOption(mode.conflicts(modes.slice(0, at).map((other) => other.attributeName())))
+  command.addHelpText('after', HELP).action(async (specs: readonly MemberSpec[], flags: InitFlags) => {
+    const mode = modes.find((one) => one.attributeName() in flags)?.long
+    const needsMembers = mode === undefined ? !existsSync(join(flags.dir, ADMIN_FOLDER)) : mode === '--add'
+    if (needsMembers && specs.length === 0) command.error('error: name the members, as in a=10.0.0.1')
+    if (mode === '--add' && specs.length > 1) command.error('error: add one member at a time')
+    if (mode !== undefined && !needsMembers && specs.length > 0) command.error(`error: ${mode} takes no members`)
     await runCommand(async () => {
       if (flags.adopt === true)
-        await withClient(command, async (client) => begin(await adopt(client, flags.dir), flags))
-      else if (job === undefined && seats.length > 0)
-        await begin(await AdminFolder.create(flags.dir, seats, newToken), flags)
-      else await change(command, seats[0], flags)
+        await withClient(command, async (client) => writeNewCluster(await adopt(client, flags.dir), flags))
+      else if (mode === undefined && specs.length > 0)
+        await writeNewCluster(await AdminFolder.create(flags.dir, specs, newToken), flags)
+      else await updateCluster(command, specs[0], flags)
     })
   })
 }
 
-async function begin(admin: AdminFolder, { days }: InitFlags): Promise<number> {
+async function writeNewCluster(admin: AdminFolder, { days }: InitFlags): Promise<number> {
   await admin.save((await planFolders(admin, { days })).changes)
-  const { seats, isPlain } = admin.description
+  const { specs, isPlain } = admin.description
   const description = admin.file(DESCRIPTION_FILE)
-  print([
+  printLines([
     `Copy the folder of each member to its machine, and ${isPlain ? 'restart one member at a time, on its present data' : 'start it there'}:`,
-    ...seats.map(
-      (seat) =>
-        `  ${commandLine(['musterd', '--config-file', admin.folderOf(seat)])}${isPlain ? ' --data-dir DIR' : ''}    # on ${seat.host}`,
+    ...specs.map(
+      (spec) =>
+        `  ${commandLine(['musterd', '--config-file', admin.folderOf(spec)])}${isPlain ? ' --data-dir DIR' : ''}    # on ${spec.host}`,
     ),
     `${admin.path} has the keys of the CAs and root's token. Keep it secret, and keep a copy. To use it:`,
     `  export MUSTER_CONNECTION=${commandLine([admin.file(CONNECTION_FILE)])}`,
@@ -93,30 +92,30 @@ async function begin(admin: AdminFolder, { days }: InitFlags): Promise<number> {
       ? `The cluster is not secure yet. When all clients use TLS and a login, remove "plain" from ${description} and run: muster init`
       : `To change the cluster, edit ${description} and run: muster init`,
   ])
-  if (seats.length < 3) say('a cluster needs three members to survive the loss of one')
+  if (specs.length < 3) printNotice('a cluster needs three members to survive the loss of one')
   return EXIT.done
 }
 
-async function change(command: Command, seat: Seat | undefined, flags: InitFlags): Promise<void> {
+async function updateCluster(command: Command, spec: MemberSpec | undefined, flags: InitFlags): Promise<void> {
   const admin = AdminFolder.open(flags.dir)
-  const carryOut = async ({ changes, steps }: Plan): Promise<void> => {
+  const applyPlan = async ({ changes, steps }: InitPlan): Promise<void> => {
     await admin.save(changes)
-    print(steps.length > 0 ? steps : ['All folders agree with the description.'])
+    printLines(steps.length > 0 ? steps : ['All folders agree with the description.'])
   }
-  if (flags.renew === true) return carryOut(await planRenewal(admin, flags.days))
-  // Not the cluster that a variable happens to name: only this one trusts the certificates.
+  if (flags.renew === true) return applyPlan(await planRenewal(admin, flags.days))
+  // Default to this folder's connection file. An environment variable may name another cluster, which would not trust these certificates.
   command.parent?.setOptionValue(
     'connection',
     command.parent.getOptionValue('connection') ?? admin.file(CONNECTION_FILE),
   )
   await withClient(command, async (client) => {
-    await carryOut(await planFor({ admin, client, days: flags.days }, seat, flags))
+    await applyPlan(await planFor({ admin, client, days: flags.days }, spec, flags))
     return EXIT.done
   })
 }
 
-function planFor(run: Run, seat: Seat | undefined, { remove, replaceCa }: InitFlags): Promise<Plan> {
-  if (seat !== undefined) return planAddition(run, seat)
+function planFor(run: InitContext, spec: MemberSpec | undefined, { remove, replaceCa }: InitFlags): Promise<InitPlan> {
+  if (spec !== undefined) return planAddition(run, spec)
   if (remove !== undefined) return planRemoval(run, remove)
   return replaceCa === undefined ? planUpdate(run) : planCaStep(run, replaceCa)
 }

@@ -1,20 +1,21 @@
 /**
- * `muster init --replace-ca`: everybody trusts the new CAs, then those sign, and then the old ones go.
+ * `muster init --replace-ca`: first all members and clients trust the new CAs, then the new CAs sign, and finally the old ones are dropped.
  *
- * A step may be repeated, and is refused until every member has loaded the one before. Only the operator knows when the clients have.
+ * A step may be repeated, and is refused until every member has loaded the files of the previous step. The operator has to check that the
+ * clients have them too.
  */
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { isAmong } from '../../../src/server/tls/chain.ts'
-import { NotYet, retrying } from '../cluster/retry.ts'
+import { NotReadyError, withRetry } from '../cluster/retry.ts'
 import type { AdminFolder } from './admin-folder.ts'
-import { Authority, newCa } from './authority.ts'
-import { Changes, Mode, textAt } from './changes.ts'
+import { CertificateAuthority, newCa } from './certificate-authority.ts'
 import { CA_NAMES, type CaName, defaultFiles } from './description.ts'
-import { hostsFor, type Plan, planFolders } from './folders.ts'
-import { planForPresent, type Run } from './membership.ts'
-import { clientUrlOf } from './seats.ts'
+import { hostsFor, type InitPlan, planFolders } from './folders.ts'
+import { clientUrlOf } from './member-spec.ts'
+import { type InitContext, planForCurrentMembers } from './membership.ts'
+import { Mode, PendingFiles, readIfExists } from './pending-files.ts'
 
 export const CA_STEPS = {
   trust:
@@ -24,23 +25,23 @@ export const CA_STEPS = {
   now: 'Give admin/ca.pem to all other clients. New connections fail until both ends have the new files.',
 } as const
 
-/** Members look at their files once a second. */
-const LOADED_MS_MAX = 5000
+/** Members check their files for changes once a second. */
+const RELOAD_TIMEOUT_MS = 5000
 
-export async function planCaStep(run: Run, step: keyof typeof CA_STEPS): Promise<Plan> {
-  const { admin, days } = run
-  const begins = step === 'trust' || step === 'now'
-  if (begins && namesUnderWay(admin).length === 0) await makeNext(admin)
-  const next = await Promise.all(namesUnderWay(admin).map((name) => checkedNext(admin, name)))
+export async function planCaStep(context: InitContext, step: keyof typeof CA_STEPS): Promise<InitPlan> {
+  const { admin, days } = context
+  const isFirstStep = step === 'trust' || step === 'now'
+  if (isFirstStep && casBeingReplaced(admin).length === 0) await createNextCas(admin)
+  const next = await Promise.all(casBeingReplaced(admin).map((name) => readNextCa(admin, name)))
   if (next.length === 0) throw new RangeError('no CA is being replaced: begin with muster init --replace-ca trust')
-  if (!begins) await retrying({ wait: LOADED_MS_MAX }, () => demandLoaded(run, next, step))
+  if (!isFirstStep) await withRetry({ wait: RELOAD_TIMEOUT_MS }, () => requireLoaded(context, next, step))
   for (const ca of next) {
     if (step === 'trust') await trust(admin, ca)
     if (step === 'sign' || step === 'now') await install(admin, ca.name, 'key', ca.key)
     if (step === 'finish' || step === 'now') await install(admin, ca.name, 'cert', ca.trusted.join(''))
   }
-  await admin.save(new Changes())
-  const { changes, steps } = await (step === 'now' ? planFolders(admin, { days }) : planForPresent(run))
+  await admin.save(new PendingFiles())
+  const { changes, steps } = await (step === 'now' ? planFolders(admin, { days }) : planForCurrentMembers(context))
   if (step === 'finish' || step === 'now') {
     for (const file of next.flatMap(({ name }) => Object.values(defaultFiles(`next-${name}`))))
       await rm(admin.file(file))
@@ -48,14 +49,14 @@ export async function planCaStep(run: Run, step: keyof typeof CA_STEPS): Promise
   return { changes, steps: [...steps, CA_STEPS[step]] }
 }
 
-/** The operator may bring one CA of their own, or both. */
-function namesUnderWay(admin: AdminFolder): readonly CaName[] {
+/** Returns the CAs that have `next-` files. The operator may supply a replacement for one CA or for both. */
+function casBeingReplaced(admin: AdminFolder): readonly CaName[] {
   return CA_NAMES.filter((name) =>
     Object.values(defaultFiles(`next-${name}`)).some((file) => existsSync(admin.file(file))),
   )
 }
 
-async function makeNext(admin: AdminFolder): Promise<void> {
+async function createNextCas(admin: AdminFolder): Promise<void> {
   for (const name of CA_NAMES) {
     const [{ cert, key }, files] = [await newCa(name), defaultFiles(`next-${name}`)]
     await replaceFile(admin.file(files.key), key)
@@ -63,51 +64,54 @@ async function makeNext(admin: AdminFolder): Promise<void> {
   }
 }
 
-/** A CA that cannot sign for the members is refused before anybody trusts it. */
-async function checkedNext(admin: AdminFolder, name: CaName): Promise<Authority> {
-  const ca = await Authority.read(name, admin.path, defaultFiles(`next-${name}`))
-  for (const seat of admin.description.seats)
-    await ca.issue({ name: seat.name, hosts: hostsFor(admin, seat, name), days: 1, earliestMs: 0 })
+/** Reads a replacement CA. It is refused before it is trusted if it cannot sign certificates for the members. */
+async function readNextCa(admin: AdminFolder, name: CaName): Promise<CertificateAuthority> {
+  const ca = await CertificateAuthority.read(name, admin.path, defaultFiles(`next-${name}`))
+  for (const spec of admin.description.specs)
+    await ca.issue({ name: spec.name, hosts: hostsFor(admin, spec, name), days: 1, earliestMs: 0 })
   return ca
 }
 
-async function trust(admin: AdminFolder, next: Authority): Promise<void> {
-  const present = await admin.authority(next.name)
-  // Members take no certificate from a CA above an intermediate (`Authority.issuers`).
+async function trust(admin: AdminFolder, next: CertificateAuthority): Promise<void> {
+  const current = await admin.readCa(next.name)
+  // Members do not accept certificates signed directly by a CA above an intermediate (see `CertificateAuthority.issuers`).
   if (
     next.name === 'peer-ca' &&
-    (isAmong(present.signer, next.chain.slice(1)) || isAmong(next.signer, present.chain.slice(1)))
+    (isAmong(current.signer, next.chain.slice(1)) || isAmong(next.signer, current.chain.slice(1)))
   )
     throw new RangeError(
       'one of the two peer CAs has signed the other: use a new one that is not above or below the present one',
     )
-  const added = next.trusted.filter((one) => !isAmong(one, present.trusted))
-  await install(admin, next.name, 'cert', [...present.trusted, ...added].join(''))
+  const added = next.trusted.filter((one) => !isAmong(one, current.trusted))
+  await install(admin, next.name, 'cert', [...current.trusted, ...added].join(''))
 }
 
-/** Into the folder's own file, of which a copy is kept. The description may name files that others use too. */
+/**
+ * Writes to the default file in the `admin` folder, and backs up its old contents. The files that the description names are not
+ * overwritten, because they may be shared.
+ */
 async function install(admin: AdminFolder, name: CaName, part: 'cert' | 'key', pem: string): Promise<void> {
   const file = defaultFiles(name)[part]
-  const former = await textAt(admin.file(file))
+  const former = await readIfExists(admin.file(file))
   if (former !== undefined && former !== pem) await replaceFile(admin.file(`former-${Date.now()}-${file}`), former)
   await replaceFile(admin.file(file), pem, { isInternal: true, mode: part === 'key' ? Mode.secret : Mode.public })
   if (admin.description[name][part] !== file) admin.edit([name, part], file)
 }
 
-async function demandLoaded(
-  { admin, client }: Run,
-  next: readonly Authority[],
+async function requireLoaded(
+  { admin, client }: InitContext,
+  next: readonly CertificateAuthority[],
   step: 'sign' | 'finish',
 ): Promise<void> {
-  for (const seat of admin.record.seats) {
-    const { text } = await client.request('GET', '/metrics', { endpoint: clientUrlOf(seat) })
-    const hasLoaded = ({ name, signer }: Authority): boolean =>
+  for (const spec of admin.record.seats) {
+    const { text } = await client.request('GET', '/metrics', { endpoint: clientUrlOf(spec) })
+    const hasLoaded = ({ name, signer }: CertificateAuthority): boolean =>
       text.includes(
         `muster_ca_in_use{side="${name === 'ca' ? 'client' : 'peer'}",sha256="${signer.fingerprint256}"} ${step === 'finish' ? 1 : ''}`,
       )
     if (next.every(hasLoaded)) continue
-    throw new NotYet(
-      `${seat.name} has not loaded the files of --replace-ca ${step === 'sign' ? 'trust' : 'sign'}: copy ${admin.folderOf(seat)} to ${seat.host}. It must run release 1.3.0 or newer`,
+    throw new NotReadyError(
+      `${spec.name} has not loaded the files of --replace-ca ${step === 'sign' ? 'trust' : 'sign'}: copy ${admin.folderOf(spec)} to ${spec.host}. It must run release 1.3.0 or newer`,
     )
   }
 }

@@ -1,47 +1,49 @@
-/** Runs one command again and again, a bounded number at a time. */
+/** Runs one command repeatedly, with limited concurrency. */
 import { Buffer } from 'node:buffer'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import process from 'node:process'
-import { say } from '../cli/exit.ts'
+import { printNotice } from '../cli/exit.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
 
-/** The most that `--parallel` takes. */
+/** The highest value of `--parallel`. */
 export const RUNNING_MAX = 64
 
-/** Bytes of one `NAME=value` that the kernel takes, without its end. */
+/** The kernel's size limit for one `NAME=value`, without the terminating zero byte. */
 const VARIABLE_BYTES_MAX = 128 * 1024 - 1
 
-/** Undefined: the variable is not set, even if this process has it. */
-type Variables = Readonly<Record<string, string | undefined>>
+/** An undefined value unsets the variable, even if this process has it. */
+type ChildEnv = Readonly<Record<string, string | undefined>>
 
 export class ExecPool {
   readonly #argv: readonly string[]
   readonly #runningMax: number
   readonly #running = new Set<ChildProcess>()
-  #freed: () => void = () => {}
+  #onSlotFree: () => void = () => {}
 
-  /** @param argv the program and its arguments; not empty. */
+  /** @param argv The program and its arguments. Must not be empty. */
   constructor(argv: readonly string[], runningMax: number) {
     this.#argv = argv
     this.#runningMax = runningMax
   }
 
   /**
-   * Starts it, once there is room. Resolves when it runs. With a variable that no process can have it is not started, because it would take
-   * the missing value for an empty one. Standard error tells of that, and of a command that fails.
+   * Starts the command once a slot is free, and resolves when it is running. If a variable cannot be passed to a process, the command is
+   * skipped, because it would mistake the missing value for an empty one. Skipped and failed commands are reported on standard error.
    *
-   * @param key names the change in those messages. @throws CommandFailed when there is no such program.
+   * @param key Identifies the change in those messages. @throws CommandFailed when the program does not exist.
    */
-  async start(key: string, variables: Variables): Promise<void> {
+  async start(key: string, variables: ChildEnv): Promise<void> {
     const problem = Object.entries(variables)
       .map(([name, value = '']) => problemOf(name, value))
       .find((each) => each !== undefined)
     if (problem !== undefined)
-      return say(`the command is not run for ${key}: ${problem}. With --no-value it runs, and can read the key itself`)
+      return printNotice(
+        `the command is not run for ${key}: ${problem}. With --no-value it runs, and can read the key itself`,
+      )
     while (this.#running.size >= this.#runningMax) {
-      await new Promise<void>((done) => {
-        this.#freed = done
+      await new Promise<void>((resolve) => {
+        this.#onSlotFree = resolve
       })
     }
     const [program = '', ...args] = this.#argv
@@ -51,14 +53,14 @@ export class ExecPool {
     })
     this.#running.add(child)
     child.once('exit', (status, signal) => {
-      if (status !== 0) say(`the command for ${key} failed with ${signal ?? `exit status ${status}`}`)
+      if (status !== 0) printNotice(`the command for ${key} failed with ${signal ?? `exit status ${status}`}`)
       this.#running.delete(child)
-      this.#freed()
+      this.#onSlotFree()
     })
     try {
       await once(child, 'spawn')
     } catch (error) {
-      throw new CommandFailed(STATUS.wrong, `exec: "${program}": ${reasonOf(error)}`)
+      throw new CommandFailed(STATUS.error, `exec: "${program}": ${reasonOf(error)}`)
     }
   }
 }

@@ -1,12 +1,11 @@
 /**
- * Hints for the commands on keys.
+ * Hints for errors of the keys API that the user can fix.
  *
- * Owns: which errors of the keys API are mistakes with a cure. A key that is missing or already exists is an ordinary answer for `get`
- * and `mk`, which scripts ask for on purpose, so those get none.
+ * A missing key in `get` and an existing key in `mk` get no hint, because scripts test for those results on purpose.
  */
 
-/** What to do about an error of the keys API. @param message As etcdctl prints it: the code comes first. */
-export function adviceOnKeyError(command: string, message: string): string | undefined {
+/** Returns the hint for an error of the keys API. @param message The error as etcdctl prints it, beginning with the code. */
+export function hintForKeyError(command: string, message: string): string | undefined {
   switch (/^\d+(?=: )/.exec(message)?.[0]) {
     case '100':
       return command === 'update' ? 'update needs a key that exists: muster set creates one' : undefined

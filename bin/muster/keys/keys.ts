@@ -1,8 +1,8 @@
 /**
- * `muster get`, `set`, `mk`, `update`, `rm` and those for directories: etcdctl's commands on keys.
+ * The etcdctl-compatible key commands: `get`, `set`, `mk`, `update`, `rm`, `ls` and the directory commands.
  *
- * Owns: their flags, what each asks, values from standard input. Leaves to others: the way to a server (cluster), how
- * outcomes are shown (print).
+ * This file has their flags and requests, and reads values from standard input. `../etcdctl/cluster.ts` sends the requests, and
+ * `../etcdctl/print.ts` prints the results.
  */
 
 import { Buffer, isUtf8 } from 'node:buffer'
@@ -14,14 +14,14 @@ import type { ConnectionFlags } from '../cli/connection.ts'
 import { integer, withUnit } from '../cli/go-values.ts'
 import { hintLine } from '../cli/hints.ts'
 import { printNames } from '../cli/output.ts'
-import { Cluster, parseJson, type Question, type Reply } from '../etcdctl/cluster.ts'
-import { acting, command, examples } from '../etcdctl/command.ts'
-import { AskFailed, CommandFailed, INVALID_JSON, reported, STATUS } from '../etcdctl/failures.ts'
-import { encodePairs, keyUrl, type Pairs } from '../etcdctl/go-url.ts'
+import { EtcdctlCluster, type EtcdctlRequest, type EtcdctlResponse, parseJson } from '../etcdctl/cluster.ts'
+import { addCommand, etcdctlAction, examples } from '../etcdctl/command.ts'
+import { CommandFailed, INVALID_JSON, keyCommandError, RequestFailed, STATUS } from '../etcdctl/failures.ts'
+import { encodeParams, keyUrl, type UrlParams } from '../etcdctl/go-url.ts'
 import { printEvent } from '../etcdctl/print.ts'
-import { adviceOnKeyError } from './key-hints.ts'
+import { hintForKeyError } from './key-hints.ts'
 
-/** Bytes of a value that standard input may hold: no member takes a longer request. */
+/** The largest value accepted on standard input. No member accepts a longer request. */
 const STDIN_BYTES_MAX = 16 * 1024 * 1024
 
 interface KeyFlags extends ConnectionFlags {
@@ -38,223 +38,237 @@ interface KeyFlags extends ConnectionFlags {
   readonly p?: boolean
 }
 
-const TTL = ['--ttl <SECONDS>', 'time to live; 0 never expires', withUnit(ttlSeconds)] as const
+const TTL = ['--ttl <SECONDS>', 'time to live; 0 never expires', withUnit(parseTtl)] as const
 
-/** Adds the commands. */
 export function addKeyCommands(program: Command): void {
-  command(program, 'mk', 'create a key; fails if it exists', '<key> [value]')
+  addCommand(program, 'mk', 'create a key; fails if it exists', '<key> [value]')
     .option('--in-order', 'create a key in the directory <key>, named so that it sorts last')
     .option(...TTL)
     .addHelpText('after', examples('mk /lock mine --ttl 30', 'mk --in-order /queue job', 'echo job | muster mk /a'))
-    .action(onKey(make))
-  command(program, 'mkdir', 'create a directory; fails if it exists', '<key>')
+    .action(keyAction(create))
+  addCommand(program, 'mkdir', 'create a directory; fails if it exists', '<key>')
     .option(...TTL)
     .addHelpText('after', examples('mkdir /services', 'mkdir /sessions/1 --ttl 60'))
-    .action(onKey((cluster, key, flags) => putDirectory(cluster, key, flags, 'false')))
-  command(program, 'rm', 'remove a key or a directory', '<key>')
+    .action(keyAction((cluster, key, flags) => putDirectory(cluster, key, flags, 'false')))
+  addCommand(program, 'rm', 'remove a key or a directory', '<key>')
     .option('--dir', 'allow removing an empty directory')
     .option('-r, --recursive', 'remove a directory with everything in it')
-    .option('--with-value <VALUE>', 'only if the key has this value', comparedValue)
-    .option('--with-index <INDEX>', 'only if the key was last modified at this index', comparedIndex)
+    .option('--with-value <VALUE>', 'only if the key has this value', parsePrevValue)
+    .option('--with-index <INDEX>', 'only if the key was last modified at this index', parsePrevIndex)
     .addHelpText('after', examples('rm /a', 'rm /services -r', 'rm /lock --with-value mine'))
-    .action(onKey(remove))
-  command(program, 'rmdir', 'remove a key or an empty directory', '<key>')
+    .action(keyAction(remove))
+  addCommand(program, 'rmdir', 'remove a key or an empty directory', '<key>')
     .addHelpText('after', examples('rmdir /services'))
-    .action(onKey((cluster, key, flags) => remove(cluster, key, { ...flags, dir: true })))
-  command(program, 'get', 'print the value of a key', '<key>')
+    .action(keyAction((cluster, key, flags) => remove(cluster, key, { ...flags, dir: true })))
+  addCommand(program, 'get', 'print the value of a key', '<key>')
     .option('--sort', 'sort by name')
     .option('-q, --quorum', 'confirm with a majority, so that the result is never stale')
     .addHelpText('after', examples('get /a', 'get /a --quorum', '-o json get /a'))
-    .action(onKey(get))
-  command(program, 'ls', 'list a directory', '[key]')
+    .action(keyAction(get))
+  addCommand(program, 'ls', 'list a directory', '[key]')
     .option('--sort', 'sort by name')
     .option('-r, --recursive', 'list subdirectories too')
     .option('-p', 'append a slash to directories')
     .option('-q, --quorum', 'confirm with a majority, so that the result is never stale')
     .addHelpText('after', examples('ls', 'ls /services -r -p --sort'))
-    .action(onKey(list, '/'))
-  command(program, 'set', 'set the value of a key', '<key> [value]')
+    .action(keyAction(list, '/'))
+  addCommand(program, 'set', 'set the value of a key', '<key> [value]')
     .option(...TTL)
-    .option('--swap-with-value <VALUE>', 'only if the key has this value', comparedValue)
-    .option('--swap-with-index <INDEX>', 'only if the key was last modified at this index', comparedIndex)
+    .option('--swap-with-value <VALUE>', 'only if the key has this value', parsePrevValue)
+    .option('--swap-with-index <INDEX>', 'only if the key was last modified at this index', parsePrevIndex)
     .addHelpText('after', examples('set /a 1', 'set /a --ttl 30 <file', 'set /a 2 --swap-with-value 1', 'set -- /a -5'))
-    .action(onKey(set))
-  command(program, 'setdir', 'create a directory, replacing a key of that name', '<key>')
+    .action(keyAction(set))
+  addCommand(program, 'setdir', 'create a directory, replacing a key of that name', '<key>')
     .option(...TTL)
     .addHelpText('after', examples('setdir /services'))
-    .action(onKey((cluster, key, flags) => putDirectory(cluster, key, flags, undefined)))
-  command(program, 'update', 'change the value of a key; fails if it is missing', '<key> [value]')
+    .action(keyAction((cluster, key, flags) => putDirectory(cluster, key, flags, undefined)))
+  addCommand(program, 'update', 'change the value of a key; fails if it is missing', '<key> [value]')
     .option(...TTL)
     .addHelpText('after', examples('update /a 2'))
-    .action(onKey(update))
-  command(program, 'updatedir', 'change the TTL of a directory', '<key>')
+    .action(keyAction(update))
+  addCommand(program, 'updatedir', 'change the TTL of a directory', '<key>')
     .option(...TTL)
     .addHelpText('after', examples('updatedir /sessions/1 --ttl 60'))
-    .action(onKey((cluster, key, flags) => putDirectory(cluster, key, flags, 'true')))
+    .action(keyAction((cluster, key, flags) => putDirectory(cluster, key, flags, 'true')))
 }
 
-type Work = (cluster: Cluster, key: string, flags: KeyFlags, args: readonly string[]) => Promise<void>
+type KeyHandler = (cluster: EtcdctlCluster, key: string, flags: KeyFlags, args: readonly string[]) => Promise<void>
 
-/** A command's action: finds the cluster, then the key among the arguments. */
-function onKey(work: Work, keyDefault?: string): ReturnType<typeof acting> {
-  return acting(async (made) => {
-    const flags: KeyFlags = made.optsWithGlobals()
-    await using cluster = await Cluster.open(flags)
-    const key = made.args[0] ?? keyDefault
+/** Builds a command's action. It connects to the cluster and calls `handler` with the key argument. */
+function keyAction(handler: KeyHandler, keyDefault?: string): ReturnType<typeof etcdctlAction> {
+  return etcdctlAction(async (cmd) => {
+    const flags: KeyFlags = cmd.optsWithGlobals()
+    await using cluster = await EtcdctlCluster.open(flags)
+    const key = cmd.args[0] ?? keyDefault
     if (key === undefined)
       throw new CommandFailed(
-        STATUS.wrong,
+        STATUS.error,
         'Error:  key required',
-        hintLine(`usage: muster ${made.name()} ${made.usage()}`),
+        hintLine(`usage: muster ${cmd.name()} ${cmd.usage()}`),
       )
     try {
-      await work(cluster, key, flags, made.args)
+      await handler(cluster, key, flags, cmd.args)
     } catch (error) {
-      const advice = error instanceof AskFailed ? adviceOnKeyError(made.name(), error.message) : undefined
-      if (advice === undefined) throw reported(STATUS.refused, error)
-      throw new CommandFailed(STATUS.refused, reported(STATUS.refused, error).message + hintLine(advice))
+      const advice = error instanceof RequestFailed ? hintForKeyError(cmd.name(), error.message) : undefined
+      if (advice === undefined) throw keyCommandError(STATUS.refused, error)
+      throw new CommandFailed(STATUS.refused, keyCommandError(STATUS.refused, error).message + hintLine(advice))
     }
   })
 }
 
-async function make(cluster: Cluster, key: string, flags: KeyFlags, args: readonly string[]): Promise<void> {
+async function create(cluster: EtcdctlCluster, key: string, flags: KeyFlags, args: readonly string[]): Promise<void> {
   const form = { value: await readValue(args), ttl: ttlOf(flags) }
-  const found =
+  const result =
     flags.inOrder === true
-      ? await ask(cluster, { method: 'POST', target: keyUrl(key, {}), body: encodePairs(form) })
+      ? await sendKeyRequest(cluster, { method: 'POST', target: keyUrl(key, {}), body: encodeParams(form) })
       : await put(cluster, key, { prevExist: 'false' }, form, true)
-  printEvent(found.event, found.index, flags.output)
+  printEvent(result.event, result.index, flags.output)
 }
 
-async function set(cluster: Cluster, key: string, flags: KeyFlags, args: readonly string[]): Promise<void> {
+async function set(cluster: EtcdctlCluster, key: string, flags: KeyFlags, args: readonly string[]): Promise<void> {
   const form = { value: await readValue(args), ttl: ttlOf(flags) }
   const query = { prevValue: flags.swapWithValue, prevIndex: flags.swapWithIndex }
   const { event, index } = await put(cluster, key, query, form)
   printEvent(event, index, flags.output)
 }
 
-async function update(cluster: Cluster, key: string, flags: KeyFlags, args: readonly string[]): Promise<void> {
+async function update(cluster: EtcdctlCluster, key: string, flags: KeyFlags, args: readonly string[]): Promise<void> {
   const form = { value: await readValue(args), ttl: ttlOf(flags) }
   const { event, index } = await put(cluster, key, { prevExist: 'true' }, form)
   printEvent(event, index, flags.output)
 }
 
-/** @param prevExist What must hold of the directory before; undefined: nothing. */
+/** @param prevExist Whether the directory must already exist or must not. Undefined sets no condition. */
 async function putDirectory(
-  cluster: Cluster,
+  cluster: EtcdctlCluster,
   key: string,
   flags: KeyFlags,
   prevExist: 'true' | 'false' | undefined,
 ): Promise<void> {
-  const once = prevExist === 'false'
-  const { event, index } = await put(cluster, key, { dir: 'true', prevExist }, { ttl: ttlOf(flags) }, once)
-  if (!isSimple(flags)) printEvent(event, index, flags.output)
+  const usesShortError = prevExist === 'false'
+  const { event, index } = await put(cluster, key, { dir: 'true', prevExist }, { ttl: ttlOf(flags) }, usesShortError)
+  if (!isSimpleOutput(flags)) printEvent(event, index, flags.output)
 }
 
-async function remove(cluster: Cluster, key: string, flags: KeyFlags): Promise<void> {
+async function remove(cluster: EtcdctlCluster, key: string, flags: KeyFlags): Promise<void> {
   const query = {
     dir: flags.dir,
     recursive: flags.recursive,
     prevValue: flags.withValue,
     prevIndex: flags.withIndex,
   }
-  const { event, index } = await ask(cluster, { method: 'DELETE', target: keyUrl(key, query), once: true })
-  if (event.node.dir !== true || !isSimple(flags)) printEvent(event, index, flags.output)
+  const { event, index } = await sendKeyRequest(cluster, {
+    method: 'DELETE',
+    target: keyUrl(key, query),
+    usesShortError: true,
+  })
+  if (event.node.dir !== true || !isSimpleOutput(flags)) printEvent(event, index, flags.output)
 }
 
-async function get(cluster: Cluster, key: string, flags: KeyFlags): Promise<void> {
+async function get(cluster: EtcdctlCluster, key: string, flags: KeyFlags): Promise<void> {
   const { event, index } = await read(cluster, key, flags)
   if (event.node.dir === true)
     throw new CommandFailed(
-      STATUS.wrong,
+      STATUS.error,
       `${event.node.key ?? ''}: is a directory`,
       hintLine('muster ls lists a directory'),
     )
   printEvent(event, index, flags.output)
 }
 
-async function list(cluster: Cluster, key: string, flags: KeyFlags): Promise<void> {
+async function list(cluster: EtcdctlCluster, key: string, flags: KeyFlags): Promise<void> {
   const { event, index } = await read(cluster, key, flags)
   const { node } = event
-  if (!isSimple(flags)) {
+  if (!isSimpleOutput(flags)) {
     printEvent(event, index, flags.output)
     return
   }
   const lines: string[] = node.dir === true ? [] : [node.key ?? '']
-  for (const below of node.nodes ?? []) collect(below, flags.p === true, lines)
+  for (const child of node.nodes ?? []) collectNames(child, flags.p === true, lines)
   printNames(lines)
 }
 
-function collect(node: NodeJson, slash: boolean, lines: string[]): void {
+function collectNames(node: NodeJson, slash: boolean, lines: string[]): void {
   lines.push(`${node.key ?? ''}${slash && node.dir === true ? '/' : ''}`)
-  for (const below of node.nodes ?? []) collect(below, slash, lines)
+  for (const child of node.nodes ?? []) collectNames(child, slash, lines)
 }
 
-interface FoundEvent {
+interface KeyResult {
   readonly event: EventJson
   readonly index: number
 }
 
-async function read(cluster: Cluster, key: string, flags: KeyFlags): Promise<FoundEvent> {
+async function read(cluster: EtcdctlCluster, key: string, flags: KeyFlags): Promise<KeyResult> {
   const query = { quorum: flags.quorum === true, recursive: flags.recursive === true, sorted: flags.sort === true }
-  const reply = await cluster.ask({ method: 'GET', target: keyUrl(key, query) })
-  // A script may take status 4 to mean that the key does not exist.
-  if (reply.status === 404 && reply.isStale && flags.allowStale !== true)
-    throw new CommandFailed(STATUS.unhealthy, `Error:  ${refusal(reply.text)}`)
-  return foundIn(reply)
+  const response = await cluster.send({ method: 'GET', target: keyUrl(key, query) })
+  // Use status 5 for a stale "not found", because a script may take status 4 as proof that the key does not exist.
+  if (response.status === 404 && response.isStale && flags.allowStale !== true)
+    throw new CommandFailed(STATUS.unhealthy, `Error:  ${formatKeyError(response.text)}`)
+  return parseKeyResponse(response)
 }
 
-function put(cluster: Cluster, key: string, query: Pairs, form: Pairs, once = false): Promise<FoundEvent> {
-  return ask(cluster, { method: 'PUT', target: keyUrl(key, query), body: encodePairs(form), once })
+function put(
+  cluster: EtcdctlCluster,
+  key: string,
+  query: UrlParams,
+  form: UrlParams,
+  usesShortError = false,
+): Promise<KeyResult> {
+  return sendKeyRequest(cluster, {
+    method: 'PUT',
+    target: keyUrl(key, query),
+    body: encodeParams(form),
+    usesShortError,
+  })
 }
 
-async function ask(cluster: Cluster, question: Question): Promise<FoundEvent> {
-  return foundIn(await cluster.ask(question))
+async function sendKeyRequest(cluster: EtcdctlCluster, request: EtcdctlRequest): Promise<KeyResult> {
+  return parseKeyResponse(await cluster.send(request))
 }
 
-/** @throws AskFailed with the server's message when it refuses. */
-function foundIn({ status, index, text }: Reply): FoundEvent {
-  if (status === 200 || status === 201) return { event: eventOf(text), index }
-  throw new AskFailed(refusal(text))
+/** @throws RequestFailed with the server's message if the response is an error. */
+function parseKeyResponse({ status, index, text }: EtcdctlResponse): KeyResult {
+  if (status === 200 || status === 201) return { event: parseEvent(text), index }
+  throw new RequestFailed(formatKeyError(text))
 }
 
-/** An event; @throws AskFailed when the text is none. */
-export function eventOf(text: string): EventJson {
-  if (text === '') throw new AskFailed('client: response body is empty')
+/** @throws RequestFailed if the text is not an event. */
+export function parseEvent(text: string): EventJson {
+  if (text === '') throw new RequestFailed('client: response body is empty')
   const event = parseJson(text) as EventJson | null
-  if (typeof event?.action !== 'string') throw new AskFailed(INVALID_JSON)
+  if (typeof event?.action !== 'string') throw new RequestFailed(INVALID_JSON)
   return { ...event, node: event.node ?? {} }
 }
 
-/** The error of the keys API as etcdctl prints it. @throws AskFailed when the text is none. */
-export function refusal(text: string): string {
-  const said = parseJson(text) as { errorCode?: number; message?: string; cause?: string; index?: number } | null
-  return printable(`${said?.errorCode ?? 0}: ${said?.message ?? ''} (${said?.cause ?? ''}) [${said?.index ?? 0}]`)
+/** Formats an error response of the keys API as etcdctl does. @throws RequestFailed if the text is not JSON. */
+export function formatKeyError(text: string): string {
+  const body = parseJson(text) as { errorCode?: number; message?: string; cause?: string; index?: number } | null
+  return printable(`${body?.errorCode ?? 0}: ${body?.message ?? ''} (${body?.cause ?? ''}) [${body?.index ?? 0}]`)
 }
 
-/** etcdctl takes an empty value for no condition, so a script with an unset variable overwrites anything. */
-function comparedValue(text: string): string {
+/** Rejects an empty value. etcdctl treats it as no condition, so a script with an unset variable would overwrite any value. */
+function parsePrevValue(text: string): string {
   if (text === '')
     throw new InvalidArgumentError('the API cannot compare with an empty value. Compare the index instead')
   return text
 }
 
-/** Likewise with index 0. */
-function comparedIndex(text: string): number {
+/** Rejects index 0, which etcdctl treats as no condition. */
+function parsePrevIndex(text: string): number {
   const index = integer(text)
   if (index < 1) throw new InvalidArgumentError('no key has that index. To write only a new key, use muster mk')
   return index
 }
 
-/** etcdctl takes a negative TTL for none, so a key that is overdue would stay for ever. */
-function ttlSeconds(text: string): number {
+/** Rejects a negative TTL. etcdctl treats it as no TTL, so a key that should already have expired would stay forever. */
+function parseTtl(text: string): number {
   const seconds = integer(text)
   if (seconds < 0) throw new InvalidArgumentError('a TTL is not negative')
   return seconds
 }
 
-/** Of directories etcdctl says nothing in this form. */
-function isSimple({ output = 'simple' }: KeyFlags): boolean {
+/** In the simple format, etcdctl prints nothing for changes to directories. */
+function isSimpleOutput({ output = 'simple' }: KeyFlags): boolean {
   return output === 'simple'
 }
 
@@ -262,39 +276,39 @@ function ttlOf({ ttl = 0 }: KeyFlags): number | undefined {
   return ttl > 0 ? ttl : undefined
 }
 
-/** The second argument, or all of standard input. @throws CommandFailed when there is neither. */
+/** Returns the second argument, or else all of standard input. @throws CommandFailed when there is neither. */
 async function readValue(args: readonly string[]): Promise<string | Buffer> {
   const [, value] = args
-  // Node.js has put that character in the place of each byte that is not UTF-8.
-  if (value?.includes('\ufffd')) throw notText('If it really has the character U+FFFD, give it on standard input')
+  // Node.js replaces each invalid UTF-8 byte of an argument with U+FFFD.
+  if (value?.includes('\ufffd')) throw notUtf8Error('If it really has the character U+FFFD, give it on standard input')
   if (value !== undefined) return value
-  const pieces: Buffer[] = []
+  const chunks: Buffer[] = []
   let bytes = 0
-  for await (const piece of process.stdin as AsyncIterable<Buffer>) {
-    bytes += piece.length
+  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+    bytes += chunk.length
     if (bytes > STDIN_BYTES_MAX)
       throw new CommandFailed(
-        STATUS.wrong,
+        STATUS.error,
         `Error:  value is longer than ${STDIN_BYTES_MAX} bytes`,
         hintLine('no member takes so much; split what is on standard input over several keys'),
       )
-    pieces.push(piece)
+    chunks.push(chunk)
   }
   if (bytes === 0)
     throw new CommandFailed(
-      STATUS.wrong,
+      STATUS.error,
       'Error:  value required',
       hintLine('give the value after the key, separated by a space, or on standard input'),
     )
-  const whole = Buffer.concat(pieces)
-  if (!isUtf8(whole)) throw notText('Convert text with iconv')
-  return whole
+  const input = Buffer.concat(chunks)
+  if (!isUtf8(input)) throw notUtf8Error('Convert text with iconv')
+  return input
 }
 
-/** The API returns values in JSON, which would replace such bytes. */
-function notText(advice: string): CommandFailed {
+/** The API returns values in JSON, which would replace invalid UTF-8 bytes. */
+function notUtf8Error(advice: string): CommandFailed {
   return new CommandFailed(
-    STATUS.wrong,
+    STATUS.error,
     'Error:  value is not UTF-8, so it could not be read back',
     hintLine(`encode binary data with base64. ${advice}`),
   )

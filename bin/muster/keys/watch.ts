@@ -1,11 +1,8 @@
 /**
- * `muster watch` and `muster exec-watch`: changes of a key as they happen.
+ * `muster watch` prints the changes of a key as they happen, and `muster exec-watch` runs a command for each.
  *
- * Owns: their flags, one change or all of them, what is printed or run for each, the mark where changes were lost. Leaves to
- * others: resuming (the client), running commands (exec-pool).
- *
- * One change is waited for as etcdctl waits. With --forever, and in exec-watch, broken connections and failing members are
- * passed over: etcdctl ends there.
+ * A single change is awaited with a long poll, as in etcdctl. `--forever` and `exec-watch` use the client library's watch, which survives
+ * broken connections and failing members, where etcdctl exits. `exec-pool.ts` runs the commands.
  */
 import { once } from 'node:events'
 import process from 'node:process'
@@ -17,17 +14,17 @@ import type { ClientHooks } from '../../../src/client/options.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { type ConnectionFlags, wholeNumber } from '../cli/connection.ts'
-import { say } from '../cli/exit.ts'
+import { printNotice } from '../cli/exit.ts'
 import { integer } from '../cli/go-values.ts'
 import { print, printNames } from '../cli/output.ts'
-import { Cluster } from '../etcdctl/cluster.ts'
-import { acting, command, examples } from '../etcdctl/command.ts'
-import { AskFailed, CommandFailed, reported, STATUS } from '../etcdctl/failures.ts'
+import { EtcdctlCluster } from '../etcdctl/cluster.ts'
+import { addCommand, etcdctlAction, examples } from '../etcdctl/command.ts'
+import { CommandFailed, keyCommandError, RequestFailed, STATUS } from '../etcdctl/failures.ts'
 import { keyUrl } from '../etcdctl/go-url.ts'
 import { printEvent } from '../etcdctl/print.ts'
-import { changesOf } from './caught-up-watch.ts'
 import { ExecPool, RUNNING_MAX } from './exec-pool.ts'
-import { eventOf, refusal } from './keys.ts'
+import { formatKeyError, parseEvent } from './keys.ts'
+import { watchWithResync } from './resyncing-watch.ts'
 
 interface WatchFlags extends ConnectionFlags {
   readonly forever?: boolean
@@ -41,7 +38,7 @@ interface ExecFlags extends WatchFlags {
   readonly value: boolean
 }
 
-const NO_LOGIN = '110: The request requires user authentication (Insufficient credentials) [0]'
+const UNAUTHORIZED_MESSAGE = '110: The request requires user authentication (Insufficient credentials) [0]'
 const AFTER_INDEX = ['--after-index <INDEX>', 'start with the first change after this index', integer] as const
 
 const WATCH_HELP = `
@@ -52,16 +49,15 @@ const EXEC_HELP = `
 The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX. It runs once
 for each change, in order and one at a time. If changes were lost, it runs for each key that differs now, as "set" or "delete".`
 
-/** Adds the commands. */
 export function addWatchCommands(program: Command): void {
-  command(program, 'watch', 'print the next change of a key, or every change', '<key>')
+  addCommand(program, 'watch', 'print the next change of a key, or every change', '<key>')
     .option('-f, --forever', 'print every change, until Ctrl-C')
     .option(...AFTER_INDEX)
     .option('-r, --recursive', 'include the keys below it')
     .addHelpText('after', WATCH_HELP)
     .addHelpText('after', examples('watch /a', 'watch / -r -f -o json', 'watch /a --after-index 1234'))
-    .action(acting(watch))
-  command(program, 'exec-watch', 'run a command for each change of a key', '<key> -- <command> [args...]', {
+    .action(etcdctlAction(watch))
+  addCommand(program, 'exec-watch', 'run a command for each change of a key', '<key> -- <command> [args...]', {
     keepsSeparator: true,
   })
     .option(...AFTER_INDEX)
@@ -75,53 +71,53 @@ export function addWatchCommands(program: Command): void {
     .option('--no-value', 'leave ETCD_WATCH_VALUE out, for values that are large or secret')
     .addHelpText('after', EXEC_HELP)
     .addHelpText('after', examples("exec-watch -r /services -- sh -c 'echo $ETCD_WATCH_KEY'"))
-    .action(acting(execWatch))
+    .action(etcdctlAction(execWatch))
 }
 
-async function watch(made: Command): Promise<void> {
-  const flags: WatchFlags = made.optsWithGlobals()
-  await using cluster = await Cluster.open(flags)
-  const [key] = made.args
-  if (key === undefined) throw new CommandFailed(STATUS.wrong, 'Error:  key required')
+async function watch(cmd: Command): Promise<void> {
+  const flags: WatchFlags = cmd.optsWithGlobals()
+  await using cluster = await EtcdctlCluster.open(flags)
+  const [key] = cmd.args
+  if (key === undefined) throw new CommandFailed(STATUS.error, 'Error:  key required')
   process.once('SIGINT', () => process.exit(0))
   if (flags.forever !== true) {
     await printNext(cluster, key, flags)
     return
   }
   const { afterIndex = 0, recursive = false } = flags
-  await following(cluster, async (client) => {
-    for await (const seen of client.watch(key, { recursive, from: afterIndex > 0 ? afterIndex + 1 : 0 })) {
-      if (seen.kind === 'resync') {
-        say(`resync: changes up to index ${seen.index} may be lost, read the keys again`)
-        if (flags.output === 'json') print(JSON.stringify({ action: 'resync', index: seen.index }))
-      } else if (seen.event.node.dir !== true) printChange(seen.event, seen.index, flags)
+  await withWatchClient(cluster, async (client) => {
+    for await (const item of client.watch(key, { recursive, from: afterIndex > 0 ? afterIndex + 1 : 0 })) {
+      if (item.kind === 'resync') {
+        printNotice(`resync: changes up to index ${item.index} may be lost, read the keys again`)
+        if (flags.output === 'json') print(JSON.stringify({ action: 'resync', index: item.index }))
+      } else if (item.event.node.dir !== true) printChange(item.event, item.index, flags)
       if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
     }
   })
 }
 
-/** Waits for one change of a key; directories do not count. */
-async function printNext(cluster: Cluster, key: string, flags: WatchFlags): Promise<void> {
+/** Waits for one change of a key and prints it. Changes to directories are skipped. */
+async function printNext(cluster: EtcdctlCluster, key: string, flags: WatchFlags): Promise<void> {
   const { afterIndex = 0, recursive = false } = flags
   let waitIndex = afterIndex > 0 ? afterIndex + 1 : 0
   try {
     for (;;) {
       const target = keyUrl(key, { wait: true, waitIndex, recursive })
-      const { status, index, text } = await cluster.ask({ method: 'GET', target, waits: true })
-      if (status !== 200) throw new AskFailed(refusal(text))
+      const { status, index, text } = await cluster.send({ method: 'GET', target, isLongPoll: true })
+      if (status !== 200) throw new RequestFailed(formatKeyError(text))
       if (text.trim() === '') {
-        // A member that stops ends the answer without an event. What came since then must not be missed.
+        // A member that shuts down ends the response without an event. Resume from its index, so that no later change is missed.
         waitIndex = Math.max(waitIndex, index + 1)
         continue
       }
-      const event = eventOf(text)
+      const event = parseEvent(text)
       waitIndex = (event.node.modifiedIndex ?? 0) + 1
       if (event.node.dir === true) continue
       printChange(event, index, flags)
       return
     }
   } catch (error) {
-    throw reported(STATUS.refused, error)
+    throw keyCommandError(STATUS.refused, error)
   }
 }
 
@@ -130,14 +126,14 @@ function printChange(event: EventJson, index: number, { recursive, output }: Wat
   printEvent(event, index, output)
 }
 
-async function execWatch(made: Command): Promise<void> {
-  const flags: ExecFlags = made.optsWithGlobals()
-  await using cluster = await Cluster.open(flags)
-  const { key, argv } = keyAndCommand(made.args)
+async function execWatch(cmd: Command): Promise<void> {
+  const flags: ExecFlags = cmd.optsWithGlobals()
+  await using cluster = await EtcdctlCluster.open(flags)
+  const { key, argv } = keyAndCommand(cmd.args)
   process.once('SIGINT', () => process.exit(0))
   const children = new ExecPool(argv, flags.parallel)
-  await following(cluster, async (client) => {
-    for await (const { action, node } of changesOf(client, key, flags)) {
+  await withWatchClient(cluster, async (client) => {
+    for await (const { action, node } of watchWithResync(client, key, flags)) {
       const { key: changed = '', value = '', modifiedIndex = 0 } = node
       if (node.dir === true) process.stderr.write(`Ignored dir ${printable(changed)} change\n`)
       else {
@@ -152,46 +148,47 @@ async function execWatch(made: Command): Promise<void> {
   })
 }
 
-/** `KEY -- COMMAND…`, or as etcdctl takes it without the dashes: `COMMAND… KEY`. */
+/** Accepts `KEY -- COMMAND…`, or etcdctl's form without the dashes: `COMMAND… KEY`. */
 function keyAndCommand(args: readonly string[]): { readonly key: string; readonly argv: readonly string[] } {
   const [first, second] = args
   if (first === undefined || second === undefined || (second === '--' && args.length === 2)) {
-    throw new CommandFailed(STATUS.wrong, 'Error:  key and command to exec required')
+    throw new CommandFailed(STATUS.error, 'Error:  key and command to exec required')
   }
   if (second === '--') return { key: first, argv: args.slice(2) }
   if (args.indexOf('--') > 1)
-    throw new CommandFailed(STATUS.wrong, 'Error:  too many arguments: exec-watch takes one key')
+    throw new CommandFailed(STATUS.error, 'Error:  too many arguments: exec-watch takes one key')
   return { key: args.at(-1) as string, argv: args.slice(0, -1) }
 }
 
-/** Runs a loop that outlasts failures of members. */
-async function following(cluster: Cluster, loop: (client: MusterClient) => Promise<void>): Promise<void> {
-  await using client = new MusterClient({ ...cluster.options, hooks: outageNotes(cluster) })
-  // The client would learn of the other members only a second later. If it fails now, it tries again then.
+/** Runs `loop` with a client that fails over between members. */
+async function withWatchClient(cluster: EtcdctlCluster, loop: (client: MusterClient) => Promise<void>): Promise<void> {
+  await using client = new MusterClient({ ...cluster.options, hooks: outageHooks(cluster) })
+  // Fetch the member list now. The client would do so only after a second, and will retry then if this fails.
   if (cluster.hasAdvertisedUrls) await client.sync().catch(() => {})
   try {
     await loop(client)
   } catch (error) {
-    // In the form in which etcdctl prints it.
-    if (error instanceof ApiError && error.status === 401) throw reported(STATUS.refused, new AskFailed(NO_LOGIN))
-    throw reported(STATUS.refused, error)
+    // Use etcdctl's wording.
+    if (error instanceof ApiError && error.status === 401)
+      throw keyCommandError(STATUS.refused, new RequestFailed(UNAUTHORIZED_MESSAGE))
+    throw keyCommandError(STATUS.refused, error)
   }
 }
 
-/** Says once that nobody answers, and once that somebody does again. */
-function outageNotes(cluster: Cluster): ClientHooks {
-  let isOut = false
+/** Client hooks that print one message when no server responds, and one when a server responds again. */
+function outageHooks(cluster: EtcdctlCluster): ClientHooks {
+  let isInOutage = false
   return {
     request: ({ method, target, endpoint, status }) => {
-      cluster.note(`cURL Command: ${commandLine(['curl', '-X', method, endpoint + target])}`)
-      if (!isOut || status === 0 || status >= 500) return
-      isOut = false
-      say(`going on with ${endpoint}`)
+      cluster.debugLog(`cURL Command: ${commandLine(['curl', '-X', method, endpoint + target])}`)
+      if (!isInOutage || status === 0 || status >= 500) return
+      isInOutage = false
+      printNotice(`going on with ${endpoint}`)
     },
     retry: ({ error }) => {
-      if (isOut) return
-      isOut = true
-      say(`${error.message}; trying again`)
+      if (isInOutage) return
+      isInOutage = true
+      printNotice(`${error.message}; trying again`)
     },
   }
 }

@@ -1,7 +1,7 @@
 /**
- * `muster elect NAME ID`: stands for election, and runs a command while it leads or says when it does.
+ * `muster elect NAME ID`: joins a leader election. It runs a command while it is the leader, or prints its role whenever that changes.
  *
- * Owns: its flags and its lines. Leaves to others: the election (`src/client/coordination/`), the command's life (held-command).
+ * The election is implemented in `src/client/coordination/`, and `held-command.ts` runs the command.
  */
 
 import process from 'node:process'
@@ -10,9 +10,9 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { Election } from '../../../src/client/coordination/election.ts'
 import type { ClientHooks } from '../../../src/client/options.ts'
 import { type ConnectionFlags, connectionOf, wholeSeconds } from '../cli/connection.ts'
-import { failureText, say } from '../cli/exit.ts'
+import { formatError, printNotice } from '../cli/exit.ts'
 import { write } from '../cli/output.ts'
-import { failed, HELD_EXIT, HELD_HELP, pathOf, Waiting } from './held-command.ts'
+import { HELD_EXIT, HELD_HELP, HeldCommandRunner, pathOf, reportAcquireFailure } from './held-command.ts'
 
 interface ElectFlags extends ConnectionFlags {
   /** Seconds. */
@@ -35,7 +35,6 @@ Examples:
   muster elect scheduler $(hostname)
   muster elect --listen scheduler`
 
-/** Adds the command. */
 export function addElect(program: Command): void {
   program
     .command('elect')
@@ -61,65 +60,65 @@ async function run(
   command: readonly string[],
   flags: ElectFlags,
 ): Promise<number> {
-  const waiting = new Waiting()
+  const runner = new HeldCommandRunner()
   try {
     await using client = new MusterClient({ ...(await connectionOf(flags)), hooks: outageHooks() })
     const election = new Election(client, path)
-    const { signal } = waiting
-    if (id === undefined) return await listen(election, signal)
-    if (command.length === 0) return await follow(election, id, flags.ttl, signal)
-    return await lead(election, id, command, flags.ttl, waiting)
+    const { signal } = runner
+    if (id === undefined) return await printLeaders(election, signal)
+    if (command.length === 0) return await printRoles(election, id, flags.ttl, signal)
+    return await runWhileLeader(election, id, command, flags.ttl, runner)
   } catch (error) {
-    return failed(error, 'election', path)
+    return reportAcquireFailure(error, 'election', path)
   } finally {
-    waiting.end()
+    runner.close()
   }
 }
 
-/** Says once that nobody answers, and once that somebody does again: an election waits for that as long as it takes. */
+/** Client hooks that print one message when no server responds, and one when a server responds again. An election retries indefinitely. */
 function outageHooks(): ClientHooks {
-  let isOut = false
+  let isInOutage = false
   return {
     retry: ({ error }) => {
-      if (!isOut) say(`${failureText(error)}; trying again`)
-      isOut = true
+      if (!isInOutage) printNotice(`${formatError(error)}; trying again`)
+      isInOutage = true
     },
     request: ({ status }) => {
-      if (!isOut || status === 0 || status >= 500) return
-      isOut = false
-      say('a server answers again')
+      if (!isInOutage || status === 0 || status >= 500) return
+      isInOutage = false
+      printNotice('a server answers again')
     },
   }
 }
 
-async function listen(election: Election, signal: AbortSignal): Promise<number> {
+async function printLeaders(election: Election, signal: AbortSignal): Promise<number> {
   for await (const leader of election.observe({ signal })) {
     write(leader === undefined ? '-\n' : `${leader.value} ${leader.fence}\n`)
   }
   return 0
 }
 
-async function follow(election: Election, id: string, ttl: number, signal: AbortSignal): Promise<number> {
-  for await (const standing of election.campaign(id, { ttl, signal })) {
-    write(standing.state === 'leader' ? `leader ${standing.fence}\n` : 'follower\n')
+async function printRoles(election: Election, id: string, ttl: number, signal: AbortSignal): Promise<number> {
+  for await (const role of election.campaign(id, { ttl, signal })) {
+    write(role.state === 'leader' ? `leader ${role.fence}\n` : 'follower\n')
   }
   return 0
 }
 
-function lead(
+function runWhileLeader(
   election: Election,
   id: string,
   command: readonly string[],
   ttl: number,
-  waiting: Waiting,
+  runner: HeldCommandRunner,
 ): Promise<number> {
   const work = async ({ signal, fence }: { readonly signal: AbortSignal; readonly fence: number }): Promise<number> => {
     const env = { MUSTER_ELECT_NAME: election.path, MUSTER_ELECT_ID: id, MUSTER_ELECT_FENCE: `${fence}` }
-    const status = await waiting.run({ signal, ttl, command, env })
+    const status = await runner.run({ signal, ttl, command, env })
     if (status === HELD_EXIT.lost && signal.aborted) {
-      say(`no longer the leader of "${election.path}", the command was ended: ${failureText(signal.reason)}`)
+      printNotice(`no longer the leader of "${election.path}", the command was ended: ${formatError(signal.reason)}`)
     }
     return status
   }
-  return election.lead(id, work, { ttl, signal: waiting.signal })
+  return election.lead(id, work, { ttl, signal: runner.signal })
 }

@@ -1,8 +1,8 @@
 /**
- * A command that runs for as long as something is held, a lock or a leadership, and is ended when that is lost.
+ * Runs a command for as long as a lock or a leadership is held. It is shared by `muster lock` and `muster elect`.
  *
- * Owns: its end: TERM, then KILL while nobody else can hold it yet; passing our own signals on; what all such commands say. Leaves
- * to others: holding (lock, elect), starting (`supervisor/program.ts`).
+ * If the lock or leadership is lost, the command gets SIGTERM, and then SIGKILL before another process can acquire it. Signals to this
+ * process are forwarded to the command.
  */
 import { constants } from 'node:os'
 import process from 'node:process'
@@ -11,21 +11,21 @@ import { forwardSignal, Program } from '../../../src/agents/supervisor/program.t
 import { marginMs } from '../../../src/client/coordination/kept-key.ts'
 import { queueDirectory } from '../../../src/client/coordination/queue.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
-import { failureText, say } from '../cli/exit.ts'
+import { formatError, printNotice } from '../cli/exit.ts'
 
-/** Exit statuses of our own, where commands rarely have theirs. */
-export const HELD_EXIT = { unreachable: 69, notInTime: 75, lost: 76, notAllowed: 77 } as const
+/** muster's own exit statuses, from a range that commands rarely use. */
+export const HELD_EXIT = { unreachable: 69, timedOut: 75, lost: 76, notAllowed: 77 } as const
 
 export const HELD_HELP = `
 Exit status: that of the command, or 128 and the signal's number if a signal ended it. 2: usage error; 69: the
 cluster cannot be reached; 75: not obtained in time; 76: lost while the command ran, so it was stopped; 77: no login or
 no permission.`
 
-const ENDING = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const
-const PASSED_ON = ['SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const
+const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const
+const FORWARDED_SIGNALS = ['SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const
 
-/** Told to end while there was no command yet. */
-class Interrupted extends Error {
+/** A signal asked this process to stop while no command was running. */
+class SignalInterruption extends Error {
   readonly status: number
 
   constructor(signal: NodeJS.Signals) {
@@ -34,9 +34,9 @@ class Interrupted extends Error {
   }
 }
 
-/** What is held. */
-export interface Held {
-  /** Aborts when it is lost. */
+/** The command to run, and the lock or leadership that it runs under. */
+export interface HeldCommandOptions {
+  /** Aborts when the lock or leadership is lost. */
   readonly signal: AbortSignal
   /** Seconds. */
   readonly ttl: number
@@ -44,81 +44,83 @@ export interface Held {
   readonly env: NodeJS.ProcessEnv
 }
 
-/** Signals of this process: they end the waiting, or go to the command. */
-export class Waiting {
-  readonly #over = new AbortController()
+/** Runs the command and handles this process's signals. A signal cancels the wait for the lock, or is forwarded if the command is running. */
+export class HeldCommandRunner {
+  readonly #abortController = new AbortController()
   readonly #handlers = new Map<NodeJS.Signals, () => void>()
-  #pass: ((signal: NodeJS.Signals) => void) | undefined
-  /** Told to end while a command ran. */
-  #told: NodeJS.Signals | undefined
+  #forward: ((signal: NodeJS.Signals) => void) | undefined
+  /** The SIGTERM or SIGINT that was received, if any. */
+  #stopSignal: NodeJS.Signals | undefined
 
   constructor() {
-    for (const signal of [...ENDING, ...PASSED_ON]) {
+    for (const signal of [...STOP_SIGNALS, ...FORWARDED_SIGNALS]) {
       const handler = (): void => {
-        const isEnd = ENDING.some((ending) => ending === signal)
-        // HUP is a word to the command, which may live on.
-        if (isEnd && signal !== 'SIGHUP') this.#told = signal
-        if (this.#pass !== undefined) this.#pass(signal)
-        else if (isEnd) this.#over.abort(new Interrupted(signal))
+        const isStop = STOP_SIGNALS.some((stopSignal) => stopSignal === signal)
+        // SIGHUP is only forwarded, because the command may keep running after it.
+        if (isStop && signal !== 'SIGHUP') this.#stopSignal = signal
+        if (this.#forward !== undefined) this.#forward(signal)
+        else if (isStop) this.#abortController.abort(new SignalInterruption(signal))
       }
       this.#handlers.set(signal, handler)
       process.on(signal, handler)
     }
   }
 
-  /** Aborts when this process is told to end while no command runs. */
+  /** Aborts when this process receives a stop signal while no command is running. */
   get signal(): AbortSignal {
-    return this.#over.signal
+    return this.#abortController.signal
   }
 
   /**
-   * Runs the command to its end. What it has started ends with it.
-   * @returns its exit status, or that of a loss.
+   * Runs the command until it exits. Its child processes end with it.
+   * @returns its exit status, or `HELD_EXIT.lost`.
    */
-  async run({ signal, ttl, command, env }: Held): Promise<number> {
+  async run({ signal, ttl, command, env }: HeldCommandOptions): Promise<number> {
     const { tree, exited } = new Program({ argv: command, hasOwnGroup: !isatty(0) }, { ...process.env, ...env })
-    // Ctrl-C on a terminal has reached the command already.
-    this.#pass = (passed) => {
-      if (!isatty(0) || passed !== 'SIGINT') forwardSignal(tree, passed)
+    // On a terminal, Ctrl-C has already reached the command.
+    this.#forward = (forwarded) => {
+      if (!isatty(0) || forwarded !== 'SIGINT') forwardSignal(tree, forwarded)
     }
     let killTimer: NodeJS.Timeout | undefined
-    const end = (): void => {
+    const terminate = (): void => {
       forwardSignal(tree, 'SIGTERM')
-      // The other half of the margin is for a machine that is slow to do it.
+      // Use half of the safety margin. The other half allows for a machine that is slow to kill the command.
       killTimer = setTimeout(() => forwardSignal(tree, 'SIGKILL'), marginMs(ttl) / 2)
     }
-    if (signal.aborted) end()
-    else signal.addEventListener('abort', end, { once: true })
+    if (signal.aborted) terminate()
+    else signal.addEventListener('abort', terminate, { once: true })
     const status = await exited
-    this.#pass = undefined
+    this.#forward = undefined
     clearTimeout(killTimer)
-    signal.removeEventListener('abort', end)
+    signal.removeEventListener('abort', terminate)
     if (!signal.aborted) return status
     forwardSignal(tree, 'SIGKILL')
-    // Whoever was told to end does not begin again.
-    if (this.#told !== undefined) this.#over.abort(new Interrupted(this.#told))
+    // After a stop signal, do not try to acquire the lock or leadership again.
+    if (this.#stopSignal !== undefined) this.#abortController.abort(new SignalInterruption(this.#stopSignal))
     return HELD_EXIT.lost
   }
 
-  /** No more handlers. */
-  end(): void {
+  /** Removes the signal handlers. */
+  close(): void {
     for (const [signal, handler] of this.#handlers) process.off(signal, handler)
   }
 }
 
-/** Says why there is nothing to hold; the exit status. @throws what nobody expects. */
-export function failed(error: unknown, kind: 'lock' | 'election', path: string): number {
-  if (error instanceof Interrupted) return error.status
+/** Prints why the lock or leadership could not be acquired, and returns the exit status. @throws any unexpected error. */
+export function reportAcquireFailure(error: unknown, kind: 'lock' | 'election', path: string): number {
+  if (error instanceof SignalInterruption) return error.status
   if (error instanceof ApiError && error.status === 401) {
-    say(`the login is wrong, or has no right to read and write ${queueDirectory(kind, path)}*: ${error.message}`)
+    printNotice(
+      `the login is wrong, or has no right to read and write ${queueDirectory(kind, path)}*: ${error.message}`,
+    )
     return HELD_EXIT.notAllowed
   }
   if (!(error instanceof ClientError) && !(error instanceof RangeError)) throw error
-  say(failureText(error))
+  printNotice(formatError(error))
   return error instanceof RangeError ? 2 : HELD_EXIT.unreachable
 }
 
-/** A name as a path: `nightly` is `/nightly`. */
+/** Converts a name to a path: `nightly` becomes `/nightly`. */
 export function pathOf(name: string): string {
   return name.startsWith('/') ? name : `/${name}`
 }

@@ -1,7 +1,7 @@
 /**
- * `muster lock NAME -- COMMAND…`: runs a command under a lock, on one machine of many at a time.
+ * `muster lock NAME -- COMMAND…`: runs a command under a cluster-wide lock, so that it runs on only one machine at a time.
  *
- * Owns: its flags, waiting. Leaves to others: the lock (`src/client/coordination/`), the command's life (held-command).
+ * The lock is implemented in `src/client/coordination/`, and `held-command.ts` runs the command.
  */
 
 import process from 'node:process'
@@ -11,9 +11,9 @@ import { acquireLock, type Lock } from '../../../src/client/coordination/lock.ts
 import { ClientError } from '../../../src/client/errors.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
 import { type ConnectionFlags, connectionOf, wholeSeconds } from '../cli/connection.ts'
-import { failureText, say } from '../cli/exit.ts'
+import { formatError, printNotice } from '../cli/exit.ts'
 import { timeMs } from '../cli/go-values.ts'
-import { failed, HELD_EXIT, HELD_HELP, pathOf, Waiting } from './held-command.ts'
+import { HELD_EXIT, HELD_HELP, HeldCommandRunner, pathOf, reportAcquireFailure } from './held-command.ts'
 
 interface LockFlags extends ConnectionFlags {
   /** Seconds. */
@@ -37,7 +37,6 @@ Examples:
   muster lock --wait 0s /jobs/mail -- ./send.sh || echo "somebody else does it"
   muster lock --ttl 60 migrate -- sh -c 'migrate --token $MUSTER_LOCK_FENCE'`
 
-/** Adds the command. */
 export function addLock(program: Command): void {
   program
     .command('lock')
@@ -54,53 +53,57 @@ export function addLock(program: Command): void {
 }
 
 async function run(path: string, command: readonly string[], flags: LockFlags): Promise<number> {
-  const waiting = new Waiting()
+  const runner = new HeldCommandRunner()
   try {
     await using client = new MusterClient(await connectionOf(flags))
-    const lock = await acquire(client, path, flags, waiting.signal)
+    const lock = await acquire(client, path, flags, runner.signal)
     if (lock === undefined) {
-      say(`the lock "${path}" could not be had in time`)
-      return HELD_EXIT.notInTime
+      printNotice(`the lock "${path}" could not be had in time`)
+      return HELD_EXIT.timedOut
     }
     const env = { MUSTER_LOCK_NAME: path, MUSTER_LOCK_FENCE: `${lock.fence}`, MUSTER_LOCK_KEY: lock.key }
-    const status = await waiting.run({ signal: lock.signal, ttl: flags.ttl, command, env })
+    const status = await runner.run({ signal: lock.signal, ttl: flags.ttl, command, env })
     if (status === HELD_EXIT.lost && lock.signal.aborted) {
-      say(`the lock "${path}" was lost, the command was ended: ${failureText(lock.signal.reason)}`)
+      printNotice(`the lock "${path}" was lost, the command was ended: ${formatError(lock.signal.reason)}`)
     }
     await lock.unlock()
     return status
   } catch (error) {
-    return failed(error, 'lock', path)
+    return reportAcquireFailure(error, 'lock', path)
   } finally {
-    waiting.end()
+    runner.close()
   }
 }
 
-/** Undefined: not in time. @throws ClientError when the cluster cannot be asked at first; the signal's reason. */
+/**
+ * Returns undefined on timeout. @throws ClientError if the cluster is unreachable at the start, or the reason of `interrupted` if that
+ * aborts.
+ */
 async function acquire(
   client: MusterClient,
   path: string,
   { ttl, wait, quiet = false }: LockFlags,
   interrupted: AbortSignal,
 ): Promise<Lock | undefined> {
-  const late = new AbortController()
+  const timeout = new AbortController()
   const timer =
-    wait === undefined || wait === 0 ? undefined : setTimeout(() => late.abort(), Math.min(wait, TIMER_MS_MAX))
-  const signal = AbortSignal.any([interrupted, late.signal])
-  let waits = false
+    wait === undefined || wait === 0 ? undefined : setTimeout(() => timeout.abort(), Math.min(wait, TIMER_MS_MAX))
+  const signal = AbortSignal.any([interrupted, timeout.signal])
+  let hasWaited = false
   const onWait = (holder: string): void => {
-    if (!waits && !quiet) say(`the lock "${path}" is held by ${holder || 'somebody'}${wait === 0 ? '' : ': waiting'}`)
-    waits = true
-    if (wait === 0) late.abort()
+    if (!hasWaited && !quiet)
+      printNotice(`the lock "${path}" is held by ${holder || 'somebody'}${wait === 0 ? '' : ': waiting'}`)
+    hasWaited = true
+    if (wait === 0) timeout.abort()
   }
   try {
     for (;;) {
       try {
         return await acquireLock(client, path, { ttl, signal, onWait })
       } catch (error) {
-        if (late.signal.aborted && !interrupted.aborted) return undefined
-        // Whoever has waited once waits on: the cluster will come back.
-        if (!waits || !(error instanceof ClientError) || !error.retriable) throw error
+        if (timeout.signal.aborted && !interrupted.aborted) return undefined
+        // Once waiting has begun, keep retrying through an outage of the cluster.
+        if (!hasWaited || !(error instanceof ClientError) || !error.retriable) throw error
       }
     }
   } finally {

@@ -1,4 +1,4 @@
-/** The supervisor as `muster env` and `muster render` set it. They list nothing, unless `muster register` runs them. */
+/** Creates the supervisor for `muster env` and `muster render`. They register no instance, unless they run under `muster register`. */
 import process from 'node:process'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import { AGENT_VARIABLE, OuterListing } from '../../../src/agents/supervisor/outer-listing.ts'
@@ -6,16 +6,16 @@ import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { type GroupFlags, healthCheckOf, START_MS_DEFAULT } from './group-flags.ts'
 import { type KillFlags, stopSettingsOf } from './program-flags.ts'
 
-/** @param argv Empty: something else runs the program. */
+/** @param argv Empty if the program is not started by this process. */
 export function supervisorOf(flags: GroupFlags & KillFlags, argv: readonly string[], log: AgentLog): Supervisor {
   const check = healthCheckOf(flags)
   const program = argv.length === 0 ? undefined : { argv, label: argv[0], leftoverMs: flags.killTimeout }
-  const outer = process.env[AGENT_VARIABLE]
+  const outerAgentSocket = process.env[AGENT_VARIABLE]
   return new Supervisor({
     program,
     check,
     log,
-    listing: program && outer ? new OuterListing(outer, log) : undefined,
+    listing: program && outerAgentSocket ? new OuterListing(outerAgentSocket, log) : undefined,
     settings: {
       ...stopSettingsOf(flags),
       check: check === undefined ? 'none' : 'for rollouts',

@@ -1,4 +1,4 @@
-/** `muster env`: runs a program with keys as its environment, and tells it of changes. */
+/** `muster env`: runs a program with keys as its environment variables, and restarts or signals it when they change. */
 
 import process from 'node:process'
 import { type Command, Option } from 'commander'
@@ -18,15 +18,15 @@ import { supervisorOf } from './configured-program.ts'
 import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf } from './group-flags.ts'
 import {
   collectPaths,
-  durationOf,
   type EnvironmentFlags,
   environmentOptions,
   type KillFlags,
   killOptions,
   optionalPrefixes,
-  signalOf,
+  parseDurationFlag,
+  parseSignalFlag,
 } from './program-flags.ts'
-import { PASSED_ON, Signals } from './signals.ts'
+import { FORWARDED_SIGNALS, SignalHandlers } from './signals.ts'
 
 interface EnvFlags extends ConnectionFlags, CacheFlags, GroupFlags, KillFlags, EnvironmentFlags {
   readonly signal?: NodeJS.Signals
@@ -54,7 +54,6 @@ Examples:
   muster env /app --group web --check http://127.0.0.1:8080/health -- ./web
   muster env --onetime --pristine /app -- env`
 
-/** Adds the command. */
 export function addEnv(program: Command): void {
   const command = program
     .command('env')
@@ -63,28 +62,30 @@ export function addEnv(program: Command): void {
     .argument('<COMMAND...>', 'program to run; after --')
   const options = [
     new Option('--onetime', 'do not follow later changes'),
-    new Option('--signal <SIGNAL>', 'after a change, send this signal instead of restarting').argParser(signalOf),
+    new Option('--signal <SIGNAL>', 'after a change, send this signal instead of restarting').argParser(
+      parseSignalFlag,
+    ),
     new Option('--restart', 'restart COMMAND after a change (default, unless --signal is given)'),
     ...environmentOptions(),
     new Option(
       '--prefix <PREFIX>',
       'a further prefix, whose variables win over earlier ones; may be repeated',
     ).argParser(collectPaths),
-    new Option('--splay <DURATION>', 'after a change, wait a random time up to this').argParser(durationOf),
+    new Option('--splay <DURATION>', 'after a change, wait a random time up to this').argParser(parseDurationFlag),
     cacheOption(),
     allowCachedOption(),
     ...killOptions(),
   ]
   for (const option of options) command.addOption(option)
   addGroupOptions(command)
-  withArgumentRules(command, { takesDashes: true })
+  withArgumentRules(command, { allowsDashArguments: true })
     .addHelpText('after', HELP)
     .action(async (prefix: string, argv: readonly string[], _options: object, self: Command) => {
-      process.exitCode = await begin(self.optsWithGlobals(), prefix, argv)
+      process.exitCode = await runWithLog(self.optsWithGlobals(), prefix, argv)
     })
 }
 
-function begin(flags: EnvFlags, prefix: string, argv: readonly string[]): Promise<number> {
+function runWithLog(flags: EnvFlags, prefix: string, argv: readonly string[]): Promise<number> {
   return withLog({}, (log) => run(flags, [keyPath(prefix), ...(flags.prefix ?? [])], argv, log))
 }
 
@@ -104,9 +105,9 @@ async function run(flags: EnvFlags, prefixes: readonly string[], argv: readonly 
     await (signal === undefined ? supervisor.start() : supervisor.reload(signal))
   }
   const connection = await connectionOf(flags)
-  using signals = new Signals()
+  using signals = new SignalHandlers()
   signals.stop(supervisor, () => supervisor.force('SIGKILL'))
-  signals.on(PASSED_ON, (passed) => supervisor.forwardSignal(passed))
+  signals.on(FORWARDED_SIGNALS, (forwarded) => supervisor.forwardSignal(forwarded))
   await using cache = cacheOf(flags, 'env', prefixes, log, connection)
   const splayMs = isInGroup ? 0 : (flags.splay ?? 0)
   const env = new EnvFollower({ cache, prefixes, optional, isInGroup, upcase, splayMs, wait, onChange, log })

@@ -1,4 +1,4 @@
-/** The options by which copies of `muster run`, `render` and `env` take turns. */
+/** The rollout group options, with which instances of `muster run`, `render` and `env` apply a change in turn. */
 
 import { hostname } from 'node:os'
 import process from 'node:process'
@@ -8,7 +8,7 @@ import { type GroupOptions, RolloutGroup } from '../../../src/agents/rollout/gro
 import { REPORT_TTL_SECONDS } from '../../../src/rollout/records.ts'
 import { groupName } from '../config/group-name.ts'
 import { addHealthOptions, type CheckFlags, checkOf } from '../services/check-flags.ts'
-import { collectPaths, durationOf } from './program-flags.ts'
+import { collectPaths, parseDurationFlag } from './program-flags.ts'
 
 export interface GroupFlags extends CheckFlags {
   readonly group?: string
@@ -39,25 +39,29 @@ export function addGroupOptions(command: Command, defaultName = 'HOST:PID'): voi
     .option(
       '--settle <DURATION>',
       'how long the program must stay healthy before a change counts as good (default: 10s)',
-      durationOf,
+      parseDurationFlag,
     )
-    .option('--share <PERCENT>', 'how many copies change at once, after the canary (default: 25%)', shareOf)
+    .option('--share <PERCENT>', 'how many copies change at once, after the canary (default: 25%)', parseShare)
     .option('--live <PATH>', 'apply changes below this path at once, without a rollout; may be repeated', collectPaths)
-    .option('--start-timeout <DURATION>', 'how long --check may take to pass after a change (default: 30s)', durationOf)
+    .option(
+      '--start-timeout <DURATION>',
+      'how long --check may take to pass after a change (default: 30s)',
+      parseDurationFlag,
+    )
   addHealthOptions(command, '1s')
 }
 
-type GroupParts = Omit<GroupOptions, 'group' | 'name' | 'share' | 'live' | 'settleMs' | 'ttlSeconds'>
+type GroupDependencies = Omit<GroupOptions, 'group' | 'name' | 'share' | 'live' | 'settleMs' | 'ttlSeconds'>
 
-/** Undefined: none is wanted. @throws Error when the flags make no sense. */
-export function groupOf(flags: GroupFlags, parts: GroupParts): RolloutGroup | undefined {
-  if (flags.group !== undefined) return joinGroup(flags.group, flags, parts)
+/** Returns undefined without `--group`. @throws Error when other flags require `--group`. */
+export function groupOf(flags: GroupFlags, dependencies: GroupDependencies): RolloutGroup | undefined {
+  if (flags.group !== undefined) return joinGroup(flags.group, flags, dependencies)
   if ([flags.check, flags.name, flags.share, flags.live, flags.startTimeout].every((flag) => flag === undefined))
     return undefined
   throw new Error('--check, --name, --share, --live and --start-timeout need --group')
 }
 
-export function joinGroup(group: string, flags: GroupFlags, parts: GroupParts): RolloutGroup {
+export function joinGroup(group: string, flags: GroupFlags, dependencies: GroupDependencies): RolloutGroup {
   const {
     name = `${hostname()}:${process.pid}`,
     share = SHARE_DEFAULT,
@@ -65,7 +69,7 @@ export function joinGroup(group: string, flags: GroupFlags, parts: GroupParts): 
     settle: settleMs = SETTLE_MS_DEFAULT,
   } = flags
   return new RolloutGroup({
-    ...parts,
+    ...dependencies,
     group,
     name: name.slice(0, NAME_CHARS_MAX),
     share,
@@ -75,7 +79,7 @@ export function joinGroup(group: string, flags: GroupFlags, parts: GroupParts): 
   })
 }
 
-/** Of a program whose port we do not know. */
+/** Builds the health check for a program whose port is unknown, so the check must have a full address. */
 export function healthCheckOf(flags: GroupFlags): HealthCheck | undefined {
   const options = checkOf(flags)
   if (options === undefined) return undefined
@@ -84,7 +88,7 @@ export function healthCheckOf(flags: GroupFlags): HealthCheck | undefined {
   return resolveCheck({ ...CHECK_DEFAULTS, ...options }, { host: '127.0.0.1', port: 0 })
 }
 
-function shareOf(text: string): number {
+function parseShare(text: string): number {
   const percent = /^\d+(\.\d+)?%$/.test(text) ? Number.parseFloat(text) : 0
   if (percent > 0 && percent <= 100) return percent / 100
   throw new InvalidArgumentError('expected a percentage such as 25%')

@@ -1,4 +1,4 @@
-/** The flags that `muster run`, `env` and `render` share about their program. */
+/** The flags for the supervised program that `muster run`, `env` and `render` share. */
 import { InvalidArgumentError, Option } from 'commander'
 import { type DebounceWait, DURATION_MAX, DURATION_MS_MAX, parseWait } from '../../../src/agents/render/duration.ts'
 import { parseSignal } from '../../../src/agents/render/fields.ts'
@@ -13,12 +13,14 @@ export interface KillFlags {
   readonly killTimeout: number
 }
 
-/** How a command that lives with its files or keys is ended. */
+/** The options for stopping the supervised program. */
 export function killOptions(seconds = 10): readonly Option[] {
   return [
-    new Option('--kill-signal <SIGNAL>', 'signal that stops COMMAND').argParser(signalOf).default('SIGTERM', 'TERM'),
+    new Option('--kill-signal <SIGNAL>', 'signal that stops COMMAND')
+      .argParser(parseSignalFlag)
+      .default('SIGTERM', 'TERM'),
     new Option('--kill-timeout <DURATION>', 'when to kill COMMAND if it does not stop')
-      .argParser(durationOf)
+      .argParser(parseDurationFlag)
       .default(seconds * 1000, `${seconds}s`),
   ]
 }
@@ -43,41 +45,41 @@ export function environmentOptions(): readonly Option[] {
     new Option('--pristine', 'pass only the keys, no other variables'),
     new Option('--no-upcase', 'do not convert names to upper case'),
     new Option('--wait <MIN[:MAX]>', 'wait for MIN without changes before restarting, but at most MAX')
-      .argParser(waitOf)
+      .argParser(parseWaitFlag)
       .default(WAIT_DEFAULT, '1s:10s'),
   ]
 }
 
-/** @throws Error when `--allow-missing` names something else than one of the prefixes. */
+/** @throws Error when a value of `--allow-missing` is not one of the prefixes. */
 export function optionalPrefixes(
   { allowMissing = [] }: EnvironmentFlags,
   prefixes: readonly string[],
 ): readonly string[] {
-  const stray = allowMissing.find((prefix) => !prefixes.includes(prefix))
-  if (stray !== undefined)
-    throw new Error(`--allow-missing ${stray} is not one of the prefixes: ${prefixes.join(', ')}`)
+  const unknownPrefix = allowMissing.find((prefix) => !prefixes.includes(prefix))
+  if (unknownPrefix !== undefined)
+    throw new Error(`--allow-missing ${unknownPrefix} is not one of the prefixes: ${prefixes.join(', ')}`)
   return allowMissing
 }
 
-/** For an option that names a key's path, and may be repeated. */
+/** A commander parser for a repeatable option whose value is a key path. */
 export function collectPaths(path: string, before: readonly string[] = []): readonly string[] {
   return [...before, keyPath(path)]
 }
 
-export function durationOf(text: string): number {
+export function parseDurationFlag(text: string): number {
   const ms = timeMs(text)
   if (ms <= DURATION_MS_MAX) return ms
   throw new InvalidArgumentError(`expected a duration from 0 to ${DURATION_MAX}`)
 }
 
-export function waitOf(text: string): DebounceWait {
+export function parseWaitFlag(text: string): DebounceWait {
   const wait = parseWait(text)
   if (wait === undefined)
     throw new InvalidArgumentError(`expected a duration, or two like 2s:10s, up to ${DURATION_MAX}`)
   return wait
 }
 
-export function signalOf(text: string): NodeJS.Signals {
+export function parseSignalFlag(text: string): NodeJS.Signals {
   const signal = parseSignal(text)
   if (signal === undefined) throw new InvalidArgumentError('expected a signal like HUP')
   return signal

@@ -1,4 +1,4 @@
-/** The flags of `muster run`, and their help. Most are those of `register`, `env` and `render`, here with safe defaults. */
+/** The flags and help text of `muster run`. Most flags come from `register`, `env` and `render`, but have safe defaults here. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type CacheFlags, cacheOption } from '../cli/cache-flag.ts'
 import { type AgentFlags, addListingOptions } from '../services/agent-flags.ts'
@@ -6,12 +6,12 @@ import { addInstanceOptions, type InstanceFlags } from '../services/instance-fla
 import { addGroupOptions, type GroupFlags } from './group-flags.ts'
 import {
   collectPaths,
-  durationOf,
   type EnvironmentFlags,
   environmentOptions,
   type KillFlags,
   killOptions,
-  signalOf,
+  parseDurationFlag,
+  parseSignalFlag,
 } from './program-flags.ts'
 
 /** Traefik applies at most one change in two seconds, and DNS answers are cached for five. */
@@ -53,11 +53,11 @@ export function addRunOptions(command: Command): Command {
     ...environmentOptions(),
     new Option('--confdir <DIR>', 'also write files, from the conf.d and templates in this directory'),
     new Option('--reload-signal <SIGNAL>', 'when a file has changed, send this instead of restarting').argParser(
-      signalOf,
+      parseSignalFlag,
     ),
     cacheOption(),
     new Option('--linger <DURATION>', 'how long to wait between removing the address and stopping COMMAND')
-      .argParser(durationOf)
+      .argParser(parseDurationFlag)
       .default(LINGER_MS_DEFAULT, '5s'),
     ...killOptions(KILL_SECONDS_DEFAULT),
     new Option('--min-healthy <N|PERCENT>', 'how many copies must keep serving during a rollout')

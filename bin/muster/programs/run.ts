@@ -1,4 +1,4 @@
-/** `muster run`: connects one supervisor to a registration, a configuration and a rollout group. */
+/** `muster run`: supervises a program, and connects it to a service registration, its configuration and a rollout group. */
 
 import { resolve } from 'node:path'
 import process from 'node:process'
@@ -24,18 +24,30 @@ import { cacheOf } from '../cli/cache-flag.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
 import { groupOfService } from '../config/group-name.ts'
-import { announcingOf } from '../services/agent-flags.ts'
+import { announceSettingsOf } from '../services/agent-flags.ts'
 import { openReports } from '../services/agent-reports.ts'
 import { checkOf } from '../services/check-flags.ts'
 import { serviceOf } from '../services/instance-flags.ts'
 import { CHECK_DEFAULTS, healthCheckOf, joinGroup, START_MS_DEFAULT } from './group-flags.ts'
 import { optionalPrefixes, stopSettingsOf } from './program-flags.ts'
 import { addRunOptions, type RunFlags } from './run-flags.ts'
-import { PASSED_ON, Signals, warnOfKillMode } from './signals.ts'
+import { FORWARDED_SIGNALS, SignalHandlers, warnOfKillMode } from './signals.ts'
 import { keepHeapSmall } from './small-heap.ts'
 
-/** These describe an instance, and a worker has none. */
-const NEED_PORT = ['host', 'ip', 'id', 'proto', 'tag', 'tags', 'attr', 'weight', 'priority', 'interface', 'subnet']
+/** These flags describe a service instance, which a worker without a port does not have. */
+const FLAGS_NEEDING_PORT = [
+  'host',
+  'ip',
+  'id',
+  'proto',
+  'tag',
+  'tags',
+  'attr',
+  'weight',
+  'priority',
+  'interface',
+  'subnet',
+]
 
 export function addRun(program: Command): void {
   const command = program
@@ -43,11 +55,11 @@ export function addRun(program: Command): void {
     .description('run, register and configure a service')
     .argument('<NAME>', 'name of the service')
     .argument('<COMMAND...>', 'program to run; after --')
-  withArgumentRules(addRunOptions(command), { takesDashes: false }).action(
+  withArgumentRules(addRunOptions(command), { allowsDashArguments: false }).action(
     async (name: string, argv: readonly string[]) => {
       const flags: RunFlags = command.optsWithGlobals()
-      const stray = flags.port === undefined ? NEED_PORT.find((flag) => flag in flags) : undefined
-      if (stray !== undefined) command.error(`error: --${stray} needs --port`)
+      const instanceFlag = flags.port === undefined ? FLAGS_NEEDING_PORT.find((flag) => flag in flags) : undefined
+      if (instanceFlag !== undefined) command.error(`error: --${instanceFlag} needs --port`)
       if (flags.reloadSignal !== undefined && flags.confdir === undefined)
         command.error('error: --reload-signal needs --confdir: the variables of a running program cannot change')
       process.exitCode = await withLog(flags, (log) => run(serviceName(name, {}), argv, flags, log))
@@ -59,14 +71,14 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   const { group: groupName = groupOfService(name), config: prefixes = [`/config/${name}`] } = flags
   const { confdir, reloadSignal, minHealthy, wait, upcase } = flags
   const allowed = optionalPrefixes(flags, prefixes)
-  // Many services have no settings, and a prefix that was not typed cannot be misspelt.
+  // The default prefix is optional. Many services have no settings, and a prefix that the user did not type cannot be misspelt.
   const optional = flags.config === undefined ? prefixes : allowed
-  const settings = announcingOf(flags)
+  const settings = announceSettingsOf(flags)
   const live = flags.live ?? []
-  const exempt = findLivePath(prefixes, live)
-  if (exempt !== undefined)
+  const livePath = findLivePath(prefixes, live)
+  if (livePath !== undefined)
     throw new Error(
-      `${exempt} waits for no turn, so as variables it would restart all copies at once: use a template and --reload-signal`,
+      `${livePath} waits for no turn, so as variables it would restart all copies at once: use a template and --reload-signal`,
     )
   const templates = confdir === undefined ? undefined : await import('../../../src/agents/run/templates.ts')
   const directory = templates?.readTemplates(confdir as string, live, reloadSignal !== undefined)
@@ -76,7 +88,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
       : resolveService(serviceOf(name, flags, portCheckOf(flags)), settings.ttl, flags.hostname)
 
   keepHeapSmall()
-  using signals = new Signals()
+  using signals = new SignalHandlers()
   await using stack = new AsyncDisposableStack()
   const connection = await connectionOf(flags)
   const cache = stack.use(cacheOf(flags, 'run', [groupName, prefixes, confdir && resolve(confdir)], log, connection))
@@ -88,9 +100,9 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   )
   const supervisor = supervisorOf(flags, argv, instance, log)
   stack.defer(async () => void (await supervisor.stop()))
-  // Wrappers and process groups can deliver TERM twice. Only a person repeats Ctrl-C.
+  // Only a second SIGINT kills the program. Wrappers and process groups can deliver SIGTERM twice, but only a person repeats Ctrl-C.
   signals.stop(supervisor, (signal) => signal === 'SIGINT' && supervisor.force('SIGKILL'))
-  signals.on(PASSED_ON, (signal) => supervisor.forwardSignal(signal))
+  signals.on(FORWARDED_SIGNALS, (signal) => supervisor.forwardSignal(signal))
   const socketPath = await openReports(stack, flags, instance.agent, supervisor, log)
   if (service !== undefined) {
     signals.on(['SIGQUIT'], () => void forwardQuitSignal(supervisor, instance.agent))
@@ -104,14 +116,14 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
     minHealthy,
     restarts: reloadSignal === undefined,
   })
-  const reloadsBlindly = (): boolean =>
+  const reloadsUnchecked = (): boolean =>
     reloadSignal !== undefined && !directory?.resources.some(({ checkCommand }) => checkCommand)
   const groupFlags = service === undefined ? flags : { name: service.instance.id, ...flags }
   const group = joinGroup(groupName, groupFlags, {
     client,
     streams,
     supervisor,
-    reloadsUnchecked: reloadsBlindly,
+    reloadsUnchecked,
     traffic,
     wait,
     stagesExpiring: true,
@@ -139,7 +151,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   return status
 }
 
-/** Without any check, a program would be listed before it listens. */
+/** Defaults to a TCP check. Without any check, a program would be registered before it listens. */
 function portCheckOf(flags: RunFlags): ReturnType<typeof checkOf> {
   const options = checkOf(flags.proto === 'udp' ? flags : { check: 'tcp', ...flags })
   return options && { ...CHECK_DEFAULTS, ...options }
@@ -163,12 +175,15 @@ function supervisorOf(flags: RunFlags, argv: readonly string[], instance: OwnIns
   })
 }
 
-/** We are the one who talks to systemd. */
+/** Hides systemd's variables from the program, because this process notifies systemd itself. */
 function inheritedEnv({ pristine }: RunFlags): NodeJS.ProcessEnv {
   return pristine === true ? {} : { ...process.env, NOTIFY_SOCKET: undefined, WATCHDOG_USEC: undefined }
 }
 
-/** So `systemctl restart` returns when this copy serves again, and a deploy may go on to the next. */
+/**
+ * Reports readiness to systemd, so that `systemctl restart` returns once this instance is serving again and a deployment can move on to the
+ * next.
+ */
 async function notifySystemd(supervisor: Supervisor, { agent }: OwnInstance): Promise<void> {
   const manager = await findServiceManager(process.env)
   if (manager === undefined) return

@@ -1,31 +1,31 @@
-/** What the signals of this process mean for the program that it supervises. */
+/** Signal handling for commands that supervise a program. */
 import process from 'node:process'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { unitHasSignalledAll, unitWillSignalAll } from '../../../src/platform/supervisor/systemd-unit.ts'
 
-export const ENDING: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT']
-export const PASSED_ON: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGQUIT', 'SIGWINCH']
+export const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT']
+export const FORWARDED_SIGNALS: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGQUIT', 'SIGWINCH']
 
-/** One handler for each signal. The last one counts. */
-export class Signals implements Disposable {
+/** Keeps one handler for each signal. A new handler replaces the previous one. */
+export class SignalHandlers implements Disposable {
   readonly #handlers = new Map<NodeJS.Signals, (signal: NodeJS.Signals) => void>()
 
   on(signals: readonly NodeJS.Signals[], handler: (signal: NodeJS.Signals) => void): void {
     for (const signal of signals) {
-      const before = this.#handlers.get(signal)
+      const previous = this.#handlers.get(signal)
       this.#handlers.set(signal, handler)
       process.on(signal, handler)
-      if (before !== undefined) process.off(signal, before)
+      if (previous !== undefined) process.off(signal, previous)
     }
   }
 
-  /** TERM and INT stop the program. @param again Gets those that come after that. */
-  stop(supervisor: Supervisor, again: (signal: NodeJS.Signals) => void): void {
-    // A program that has just exited by itself does not make the first signal a second one.
+  /** Makes SIGTERM and SIGINT stop the program. @param onRepeat Called for each further one of these signals. */
+  stop(supervisor: Supervisor, onRepeat: (signal: NodeJS.Signals) => void): void {
+    // Count the signals here, so that the first one is not mistaken for a repeat if the program has just exited by itself.
     let count = 0
-    this.on(ENDING, (signal) => {
-      if (++count > 1) again(signal)
+    this.on(STOP_SIGNALS, (signal) => {
+      if (++count > 1) onRepeat(signal)
       else void supervisor.stop({ isDelivered: signal === supervisor.settings.stopSignal && unitHasSignalledAll() })
     })
   }

@@ -1,14 +1,14 @@
-/** Trades speed for memory in a process that runs beside every copy of a service, and mostly waits. */
+/** Trades speed for memory in `muster run`, which runs next to every service instance and is mostly idle. */
 import { setFlagsFromString } from 'node:v8'
 
 const FLAGS = [
-  // The optimizing compilers take 5 to 10 MiB, which malloc does not give back.
+  // The optimizing compilers use 5 to 10 MiB, which malloc does not return to the system.
   ...['--no-turbofan', '--no-maglev', '--no-sparkplug', '--no-wasm-tier-up', '--no-wasm-dynamic-tiering'],
-  // Otherwise the garbage of a few thousand checks doubles the process before V8 collects it.
+  // Otherwise the garbage from a few thousand health checks doubles the process's memory before V8 collects it.
   ...['--optimize-for-size', '--semi-space-growth-factor=1', '--no-parallel-scavenge'],
 ]
 
-/** Call it when the code is loaded: V8 refuses cached code that was compiled under other flags. */
+/** Call this after the code is loaded, because V8 rejects cached code that was compiled with other flags. */
 export function keepHeapSmall(): void {
   for (const flag of FLAGS) setFlagsFromString(flag)
 }

@@ -1,7 +1,6 @@
 /**
- * What `muster render` is told: its flags, before them confd's settings file and variables.
- *
- * Owns: confd's flags, which of flags, variables and file counts, and how they name the cluster. Leaves to others: the work.
+ * The flags of `muster render`. They are merged with confd's settings file and environment variables, including confd's ways of naming the
+ * cluster.
  */
 
 import { resolveSrv } from 'node:dns/promises'
@@ -18,26 +17,26 @@ import type { CacheFlags } from '../cli/cache-flag.ts'
 import { allowCachedOption, cacheOption } from '../cli/cache-flag.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { tlsFilesOf, wholeSeconds } from '../cli/connection.ts'
-import { ourVariable } from '../cli/endpoints.ts'
+import { musterEnv } from '../cli/endpoints.ts'
 import { collect } from '../cli/go-values.ts'
-import { type KillFlags, killOptions, signalOf, waitOf } from '../programs/program-flags.ts'
+import { type KillFlags, killOptions, parseSignalFlag, parseWaitFlag } from '../programs/program-flags.ts'
 
 const CONFDIR_DEFAULT = '/etc/confd'
 const CONFIG_FILE_DEFAULT = '/etc/confd/confd.toml'
 const INTERVAL_S_DEFAULT = 600
-/** confd's names, also those of its early versions. */
+/** Maps confd's log levels, including those of its early versions, to muster's. */
 const LEVELS: Readonly<Record<string, string>> = {
   ...{ panic: 'fatal', fatal: 'fatal', error: 'error', warn: 'warn', warning: 'warn', notice: 'info', info: 'info' },
   ...{ debug: 'debug', trace: 'debug' },
 }
 
 /** confd's flags for its other backends and for PGP. */
-const MEANINGLESS = [
+const IGNORED_FLAGS = [
   ...['app-id', 'auth-token', 'auth-type', 'file', 'filter', 'path', 'role-id', 'secret-id', 'secret-keyring'],
   ...['separator', 'table', 'user-id'],
 ]
 
-/** What commander makes of the flags. */
+/** The parsed flags. */
 export interface RenderFlags extends ConnectionFlags, CacheFlags, KillFlags {
   readonly backend?: string
   readonly confdir?: string
@@ -68,8 +67,8 @@ export interface RenderFlags extends ConnectionFlags, CacheFlags, KillFlags {
   readonly restart?: boolean
 }
 
-/** Everything decided. */
-export interface RenderSettings {
+/** The settings after flags, settings file and variables have been merged. */
+export interface RenderCommandSettings {
   readonly connection: ConnectionFlags
   readonly confdir: string
   readonly prefix: string
@@ -78,14 +77,14 @@ export interface RenderSettings {
   readonly noop: boolean
   readonly syncOnly: boolean
   readonly keepStageFile: boolean
-  /** Servers may show any certificate. */
+  /** Server certificates are not verified. */
   readonly isInsecure: boolean
   readonly logLevel: string
-  /** What flags and settings file say that does not count, or should be known, a sentence each. */
+  /** Warnings about settings that are ignored, overridden or unsafe. */
   readonly warnings: readonly string[]
 }
 
-/** Adds the options of confd, and ours. */
+/** Adds confd's options and muster's own. */
 export function addRenderOptions(command: Command): Command {
   const options = [
     new Option('--confdir <DIR>', `directory with conf.d and templates (default: ${CONFDIR_DEFAULT})`),
@@ -104,13 +103,13 @@ export function addRenderOptions(command: Command): Command {
     new Option(
       '--wait <MIN[:MAX]>',
       'wait for MIN without changes before updating, but at most MAX (default: 20ms:1s)',
-    ).argParser(waitOf),
+    ).argParser(parseWaitFlag),
     new Option(
       '--status-addr <[HOST]:PORT>',
       'serve /status, /metrics and /health; :PORT is for this machine only',
-    ).argParser(addressOf),
+    ).argParser(parseListenFlag),
     new Option('--reload-signal <SIGNAL>', 'signal that COMMAND gets after a change (default: HUP)').argParser(
-      signalOf,
+      parseSignalFlag,
     ),
     new Option('--restart', 'restart COMMAND after a change instead'),
     cacheOption(),
@@ -134,12 +133,12 @@ export function addRenderOptions(command: Command): Command {
     new Option('--srv-record <NAME>', 'find the servers through this SRV record').hideHelp(),
   ]
   for (const option of options) command.addOption(option)
-  for (const name of MEANINGLESS) command.addOption(new Option(`--${name} <VALUE>`, 'has no effect').hideHelp())
+  for (const name of IGNORED_FLAGS) command.addOption(new Option(`--${name} <VALUE>`, 'has no effect').hideHelp())
   return command
 }
 
-/** By the rule of all the tool's addresses: without a host it is for this machine only. */
-function addressOf(text: string): HostPort {
+/** As everywhere in the CLI, an address without a host listens on this machine only. */
+function parseListenFlag(text: string): HostPort {
   try {
     return parseListen(text)
   } catch (error) {
@@ -147,10 +146,10 @@ function addressOf(text: string): HostPort {
   }
 }
 
-/** Decides: flags first, then the file, then variables. @throws RenderError; Error when flags make no sense. */
-export async function settingsOf(flags: RenderFlags): Promise<RenderSettings> {
+/** Flags take precedence over the settings file, and the file over variables. @throws RenderError, or Error when the flags are invalid. */
+export async function resolveSettings(flags: RenderFlags): Promise<RenderCommandSettings> {
   const path = settingsPath(flags)
-  // Without it, another cluster might be read, or a check of certificates be left out.
+  // Without the file, the wrong cluster might be read or certificate verification skipped.
   if (flags.configFile !== undefined && !existsSync(path))
     throw new Error(`the settings file ${path} does not exist: correct or leave out --config-file`)
   const file = readConfdSettings(path, process.env)
@@ -169,34 +168,34 @@ export async function settingsOf(flags: RenderFlags): Promise<RenderSettings> {
     keepStageFile: flags.keepStageFile ?? false,
     isInsecure: flags.clientInsecure ?? file.clientInsecure ?? false,
     logLevel: levelOf(flags, file),
-    warnings: warningsOn(flags, file, path),
+    warnings: collectWarnings(flags, file, path),
   }
 }
 
-/** confd has its settings in one place, whatever its directory is. Beside the templates they have been found by muster from the start. */
+/** confd reads its settings from a fixed path, whatever `--confdir` is. muster has always looked in `--confdir` first. */
 function settingsPath({ configFile, confdir }: RenderFlags): string {
   if (configFile !== undefined) return configFile
-  const beside = join(confdir ?? CONFDIR_DEFAULT, 'confd.toml')
-  return existsSync(beside) ? beside : CONFIG_FILE_DEFAULT
+  const inConfdir = join(confdir ?? CONFDIR_DEFAULT, 'confd.toml')
+  return existsSync(inConfdir) ? inConfdir : CONFIG_FILE_DEFAULT
 }
 
-function warningsOn(flags: RenderFlags, file: ConfdSettings, path: string): readonly string[] {
+function collectWarnings(flags: RenderFlags, file: ConfdSettings, path: string): readonly string[] {
   const warnings: string[] = []
   if (file.unknown.length > 0) warnings.push(`${path} has settings without effect: ${file.unknown.join(', ')}`)
-  // confd 0.16 takes the file's, against its own documentation, so somebody may have got used to that.
+  // confd 0.16 prefers the file's value, contrary to its documentation, so users may rely on that.
   for (const name of ['prefix', 'confdir', 'noop', 'interval'] as const) {
-    const [word, setting] = [flags[name], file[name]]
-    if (word !== undefined && setting !== undefined && word !== setting)
-      warnings.push(`--${name} ${word} is used, not ${name} = ${JSON.stringify(setting)} in ${path}`)
+    const [flagValue, setting] = [flags[name], file[name]]
+    if (flagValue !== undefined && setting !== undefined && flagValue !== setting)
+      warnings.push(`--${name} ${flagValue} is used, not ${name} = ${JSON.stringify(setting)} in ${path}`)
   }
-  const given = MEANINGLESS.filter((name) => new Option(`--${name} <VALUE>`).attributeName() in flags)
+  const given = IGNORED_FLAGS.filter((name) => new Option(`--${name} <VALUE>`).attributeName() in flags)
   if (given.length > 0) warnings.push(`no effect: --${given.join(', --')}`)
   if (flags.clientInsecure ?? file.clientInsecure)
     warnings.push('client-insecure: server certificates are not checked, so anybody can pretend to be a server')
   return warnings
 }
 
-/** The flags that say which cluster, where confd's say something. */
+/** Merges confd's connection settings into the global connection flags. */
 async function connectionFlags(flags: RenderFlags, file: ConfdSettings): Promise<ConnectionFlags> {
   const nodes = await nodesOf(flags, file)
   const caFile = flags.clientCaKeys ?? flags.clientCakeys ?? flags.caFile ?? file.clientCaKeys
@@ -216,23 +215,23 @@ async function connectionFlags(flags: RenderFlags, file: ConfdSettings): Promise
   }
 }
 
-/** Empty: nothing of confd's says which servers. */
+/** Returns an empty list if no confd setting selects the servers. */
 async function nodesOf(flags: RenderFlags, file: ConfdSettings): Promise<readonly string[]> {
   if (flags.node !== undefined) return flags.node
   if (flags.endpoints !== undefined || flags.endpoint !== undefined || flags.peers !== undefined) return []
   const domain = flags.srvDomain ?? file.srvDomain
   const record = flags.srvRecord ?? file.srvRecord ?? (domain === undefined ? undefined : `_etcd._tcp.${domain}`)
   if (record !== undefined) {
-    const scheme = flags.scheme ?? file.scheme ?? (namesCertificates(flags, file) ? 'https' : 'http')
+    const scheme = flags.scheme ?? file.scheme ?? (hasTlsFiles(flags, file) ? 'https' : 'http')
     const found = await resolveSrv(record)
     return found.map(({ name, port }) => `${scheme}://${name.replace(/\.$/, '')}:${port}`)
   }
-  return ourVariable('ENDPOINTS') === undefined ? file.nodes : []
+  return musterEnv('ENDPOINTS') === undefined ? file.nodes : []
 }
 
-function namesCertificates(flags: RenderFlags, file: ConfdSettings): boolean {
-  const ofConfd = [flags.clientCaKeys, flags.clientCakeys, flags.clientCert, file.clientCaKeys, file.clientCert]
-  return [...ofConfd, ...Object.values(tlsFilesOf(flags))].some((path) => path !== undefined)
+function hasTlsFiles(flags: RenderFlags, file: ConfdSettings): boolean {
+  const confdFiles = [flags.clientCaKeys, flags.clientCakeys, flags.clientCert, file.clientCaKeys, file.clientCert]
+  return [...confdFiles, ...Object.values(tlsFilesOf(flags))].some((path) => path !== undefined)
 }
 
 function levelOf({ logLevel, quiet, verbose, debug }: RenderFlags, file: ConfdSettings): string {

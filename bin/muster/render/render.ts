@@ -1,8 +1,8 @@
 /**
- * `muster render`: files that follow the store, from confd's directory.
+ * `muster render`: keeps files up to date from keys and templates, using confd's directory layout.
  *
- * Owns: help, signals, exit status, the command that lives with the files. Leaves to others: the work (`src/agents/render/`), words
- * (render-flags).
+ * This file has the help text, signals, exit status and the supervised program. Rendering is in `src/agents/render/`, and the flags are in
+ * `render-flags.ts`.
  */
 
 import { resolve } from 'node:path'
@@ -28,8 +28,8 @@ import { connectionOf } from '../cli/connection.ts'
 import { withLog } from '../cli/log.ts'
 import { supervisorOf } from '../programs/configured-program.ts'
 import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf, SETTLE_MS_DEFAULT } from '../programs/group-flags.ts'
-import { Signals } from '../programs/signals.ts'
-import { addRenderOptions, type RenderFlags, type RenderSettings, settingsOf } from './render-flags.ts'
+import { SignalHandlers } from '../programs/signals.ts'
+import { addRenderOptions, type RenderCommandSettings, type RenderFlags, resolveSettings } from './render-flags.ts'
 
 const STATUS_INTERRUPTED = 130
 
@@ -47,23 +47,22 @@ Examples:
   muster render --confdir ./confd --status-addr 127.0.0.1:9120
   muster render --confdir ./confd --reload-signal HUP -- nginx -g 'daemon off;'`
 
-/** Adds the command. */
 export function addRender(program: Command): void {
   const command = program
     .command('render')
     .description('keep files up to date from keys and templates, like confd')
     .argument('[COMMAND...]', 'program to run with the files; after --')
-  withArgumentRules(addRenderOptions(command), { takesDashes: true, keepsSeparator: true })
+  withArgumentRules(addRenderOptions(command), { allowsDashArguments: true, keepsSeparator: true })
     .addHelpText('after', HELP)
     .action(async (argv: readonly string[], _options: object, self: Command) => {
-      process.exitCode = await begin(self.optsWithGlobals(), argv)
+      process.exitCode = await runWithLog(self.optsWithGlobals(), argv)
     })
   addGroupOptions(command)
 }
 
-function begin(flags: RenderFlags, argv: readonly string[]): Promise<number> {
+function runWithLog(flags: RenderFlags, argv: readonly string[]): Promise<number> {
   return withLog({}, async (log) => {
-    const settings = await settingsOf(flags)
+    const settings = await resolveSettings(flags)
     log.level = settings.logLevel
     return run(flags, settings, argv, log)
   })
@@ -71,7 +70,7 @@ function begin(flags: RenderFlags, argv: readonly string[]): Promise<number> {
 
 async function run(
   flags: RenderFlags & GroupFlags,
-  settings: RenderSettings,
+  settings: RenderCommandSettings,
   argv: readonly string[],
   log: Log,
 ): Promise<number> {
@@ -99,15 +98,15 @@ async function run(
     logger: log,
     hooks: store.hooks,
   })
-  // Where nobody is told of anything, nobody need be named.
+  // With `--sync-only` or `--noop` nothing is reloaded, so resources need no program to signal.
   const hasCommand = child !== undefined || settings.syncOnly || settings.noop
-  const reloadsBlindly = (): boolean =>
+  const reloadsUnchecked = (): boolean =>
     !restarts && agent.jobs.every(({ resource }) => resource.checkCommand === undefined)
   const group = groupOf(flags, {
     client,
     supervisor,
     goodFiles,
-    reloadsUnchecked: reloadsBlindly,
+    reloadsUnchecked,
     wait: flags.wait ?? WAIT_DEFAULT,
     log,
   })
@@ -117,16 +116,16 @@ async function run(
     source: new DocumentSource(client, log),
     load: () => readDirectory({ directory, prefix, wait: flags.wait, hasCommand }),
     settings: {
-      ...workSettings(flags, settings, child, goodFiles, log),
+      ...jobSettings(flags, settings, child, goodFiles, log),
       hasLogin: loginName(connection) !== undefined,
     },
     log,
   })
   const { mode } = settings
   const { ending } = supervisor
-  using signals = new Signals()
+  using signals = new SignalHandlers()
   signals.stop(supervisor, () => {
-    // Asked twice, it does not wait for anybody.
+    // On a second signal, exit without waiting for the program.
     supervisor.forwardSignal('SIGKILL')
     process.exit(STATUS_INTERRUPTED)
   })
@@ -150,15 +149,15 @@ async function run(
   }
 }
 
-function workSettings(
+function jobSettings(
   flags: RenderFlags & GroupFlags,
-  settings: RenderSettings,
+  settings: RenderCommandSettings,
   child: Supervisor | undefined,
   goodFiles: GoodFiles | undefined,
   log: Log,
 ): Omit<JobSettings, 'hasLogin'> {
-  const tellChild = async (signal: NodeJS.Signals | undefined): Promise<boolean> => {
-    // Before it is started it has nothing to be told: it will read the new file.
+  const notifyChild = async (signal: NodeJS.Signals | undefined): Promise<boolean> => {
+    // A program that has not started needs no reload, because it will read the new file at startup.
     if (child === undefined || !child.isRunning) return false
     if (flags.restart !== true) return child.reload(signal ?? flags.reloadSignal ?? 'SIGHUP')
     await (goodFiles?.restart() ?? child.start())
@@ -171,7 +170,7 @@ function workSettings(
     syncOnly: settings.syncOnly,
     keepStageFile: settings.keepStageFile,
     host: { env: process.env, nowMs: Date.now, resolver: SYSTEM_RESOLVER, utc: false },
-    reloadPorts: { notifyChild: child === undefined ? undefined : tellChild, env: process.env },
+    reloadPorts: { notifyChild: child === undefined ? undefined : notifyChild, env: process.env },
     log,
   }
 }

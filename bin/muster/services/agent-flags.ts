@@ -1,7 +1,5 @@
 /**
- * The flags that `muster register` and `muster registrator` share.
- *
- * Owns: their options, and where agents of this user have their sockets.
+ * The flags that `muster register` and `muster registrator` share, and the folder of the agents' control sockets.
  */
 
 import { tmpdir, userInfo } from 'node:os'
@@ -12,7 +10,7 @@ import type { LayoutName } from '../../../src/catalog/layouts/layout.ts'
 import { type AnnounceSettings, resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { wholeSeconds } from '../cli/connection.ts'
-import { ourVariable, variable } from '../cli/endpoints.ts'
+import { firstEnv, musterEnv } from '../cli/endpoints.ts'
 import { spanMs } from '../cli/go-values.ts'
 
 export const RESYNC_S_DEFAULT = 60
@@ -39,31 +37,31 @@ export interface AgentFlags extends ConnectionFlags {
   readonly dryRun?: boolean
 }
 
-/** Adds them. @param seconds reads times that somebody else settles */
-export function addAgentOptions(command: Command, seconds?: (text: string) => number): Command {
-  return addListingOptions(command, seconds)
+/** Adds the shared options. @param parseSeconds Replaces the parser for times, for a caller that validates them later. */
+export function addAgentOptions(command: Command, parseSeconds?: (text: string) => number): Command {
+  return addListingOptions(command, parseSeconds)
     .option('--no-deregister-on-exit', 'on exit, leave the keys to their TTL, so that a new agent can take over')
     .option('--once', 'register once and exit; the TTL removes the keys')
     .option('--dry-run', 'print the keys instead of writing them')
 }
 
-/** Adds those that `muster run` has too. */
-export function addListingOptions(command: Command, seconds?: (text: string) => number): Command {
+/** Adds the registration options that `muster run` has too. */
+export function addListingOptions(command: Command, parseSeconds?: (text: string) => number): Command {
   return command
     .option(
       '--ttl <SECONDS>',
       'TTL of the registration; at least three times --ttl-refresh (default: 30)',
-      seconds ?? wholeSeconds(1, DAY_S),
+      parseSeconds ?? wholeSeconds(1, DAY_S),
     )
     .option(
       '--ttl-refresh <SECONDS>',
       'how often the TTL is renewed (default: a third of --ttl)',
-      seconds ?? wholeSeconds(1, DAY_S),
+      parseSeconds ?? wholeSeconds(1, DAY_S),
     )
     .option(
       '--resync <SECONDS>',
       'how often to check the registered keys and repair them; 0: never',
-      seconds ?? wholeSeconds(0, DAY_S),
+      parseSeconds ?? wholeSeconds(0, DAY_S),
       RESYNC_S_DEFAULT,
     )
     .option(
@@ -85,8 +83,8 @@ export function addListingOptions(command: Command, seconds?: (text: string) => 
     .option('--log-format <FORMAT>', 'pretty or json')
 }
 
-/** @param layouts instead of the default one. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
-export function announcingOf(
+/** @param layouts Replaces the default layout. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
+export function announceSettingsOf(
   flags: AgentFlags,
   {
     layouts,
@@ -96,20 +94,20 @@ export function announcingOf(
 ): AnnounceSettings {
   const { ttl, ttlRefresh, resync } = flags
   const chosen = flags.layout === undefined ? layouts : parseLayouts(flags.layout)
-  const place = { prefix: flags.prefix ?? prefix, domain: flags.domain ?? domain }
+  const location = { prefix: flags.prefix ?? prefix, domain: flags.domain ?? domain }
   return resolveAnnounceOptions({
     resync,
     ...(ttl === undefined ? {} : { ttl }),
     ...(ttlRefresh === undefined ? {} : { refresh: ttlRefresh }),
     ...(chosen === undefined ? {} : { layouts: chosen }),
-    ...(place.prefix === undefined ? {} : { prefix: place.prefix }),
-    ...(place.domain === undefined ? {} : { domain: place.domain }),
+    ...(location.prefix === undefined ? {} : { prefix: location.prefix }),
+    ...(location.domain === undefined ? {} : { domain: location.domain }),
   })
 }
 
-/** Where agents of this user listen: a folder of the session's where there is one, which nobody else can write to. */
+/** Returns the folder of this user's agent sockets. It prefers the session's runtime directory, which other users cannot write to. */
 export function runtimeFolder(): string {
-  const session = variable('XDG_RUNTIME_DIR')
-  const own = session === undefined ? join(tmpdir(), `muster-${userInfo().uid}`) : join(session, 'muster')
-  return ourVariable('RUNTIME_DIR') ?? own
+  const session = firstEnv('XDG_RUNTIME_DIR')
+  const defaultFolder = session === undefined ? join(tmpdir(), `muster-${userInfo().uid}`) : join(session, 'muster')
+  return musterEnv('RUNTIME_DIR') ?? defaultFolder
 }

@@ -1,4 +1,4 @@
-/** The ways in which an agent can be asked: its metrics, its status file and its control socket. */
+/** Opens the status interfaces of an agent: its metrics endpoint, status file and control socket. */
 import type { AgentLog } from '../../../src/agents/log.ts'
 import type { Agent } from '../../../src/agents/register/agent.ts'
 import { ControlServer } from '../../../src/agents/register/control.ts'
@@ -7,7 +7,10 @@ import { serveAgentStatus } from '../../../src/agents/register/status-pages.ts'
 import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { type AgentFlags, runtimeFolder } from './agent-flags.ts'
 
-/** Call it before the program starts, so that a mistake in the flags leaves nothing running. @returns the path of the socket, if there is one. */
+/**
+ * Call this before the program starts, so that a mistake in the flags leaves nothing running. @returns the path of the control socket, if
+ * there is one.
+ */
 export async function openReports(
   stack: AsyncDisposableStack,
   flags: AgentFlags,

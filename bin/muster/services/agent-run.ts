@@ -1,7 +1,7 @@
 /**
- * The life of an agent's process, whatever feeds it: from its first announcement to its exit status.
+ * Runs a registration agent's process, from the first registration to the exit status.
  *
- * Which services there are is up to `register.ts` and `registrator.ts`. A program is left to the supervisor.
+ * `register.ts` and `registrator.ts` supply the services. The supervisor runs the program, if there is one.
  */
 
 import process from 'node:process'
@@ -20,30 +20,30 @@ import { MusterClient } from '../../../src/client/client.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { unitHasSignalledAll } from '../../../src/platform/supervisor/systemd-unit.ts'
 import type { CommandLog } from '../cli/log.ts'
-import { ENDING, PASSED_ON, Signals, warnOfKillMode } from '../programs/signals.ts'
+import { FORWARDED_SIGNALS, SignalHandlers, STOP_SIGNALS, warnOfKillMode } from '../programs/signals.ts'
 import type { AgentFlags } from './agent-flags.ts'
 import { openReports } from './agent-reports.ts'
 
-/** What an agent's services come from. */
-export interface Feed {
-  /** Begins to announce; resolves when everything that is there now has been taken up. */
-  begin(): Promise<void>
-  /** SIGHUP; undefined: the signal is the command's. */
+/** Supplies the services that an agent registers. */
+export interface ServiceSource {
+  /** Starts registering. Resolves once all currently existing services have been passed to the agent. */
+  start(): Promise<void>
+  /** Called on SIGHUP. If undefined, the signal is left to the supervised program. */
   readonly reload: (() => void) | undefined
-  /** Looks again, beside what the agent does itself for SIGUSR1. */
+  /** Rescans the services. Called on SIGUSR1, in addition to the agent's own resync. */
   resync(): void
-  /** Follows no more; called before anything is removed. */
+  /** Stops following changes. Called before any registration is removed. */
   end(): Promise<void>
-  /** Gives up what kept others off; called after everything was removed. */
+  /** Releases any claim that excluded other agents. Called after all registrations were removed. */
   release(): Promise<void>
 }
 
-/** What a feed is given. */
-export interface AgentParts {
+/** The objects that a `ServiceSource` is created with. */
+export interface ServiceSourceContext {
   readonly agent: Agent
   readonly store: KeyStore
   readonly log: AgentLog
-  /** Aborted when the process is told to end. */
+  /** Aborted when the process shuts down. */
   readonly signal: AbortSignal
 }
 
@@ -53,50 +53,42 @@ interface RegisteredProgram {
   readonly lingerMs: number
 }
 
-export interface AgentRun {
+export interface RunAgentOptions {
   readonly log: CommandLog
   readonly flags: AgentFlags
   readonly settings: AnnounceSettings
   readonly connection: ClientOptions
-  readonly feed: (parts: AgentParts) => Feed
+  readonly createSource: (context: ServiceSourceContext) => ServiceSource
   readonly program?: RegisteredProgram | undefined
-  /** What an earlier agent left as well stays so until a check says otherwise. */
+  /** An instance that an earlier agent left healthy stays healthy until a check fails. */
   readonly takesOver?: boolean
 }
 
-/** Runs until it is told to end, or its command ends; the exit status. @throws what beginning throws. */
+/** Runs until a stop signal arrives or the program exits. Returns the exit status. @throws any error from startup. */
 export async function runAgent({
   log,
   flags,
   settings,
   connection,
-  feed,
+  createSource,
   program,
   takesOver = false,
-}: AgentRun): Promise<number> {
+}: RunAgentOptions): Promise<number> {
   await using client = new MusterClient({
     ...connection,
     logger: log,
     connectionsMax: 2 * STORE_REQUESTS_MAX,
     lean: true,
   })
-  // A member that hangs must leave time to deregister at another.
+  // During shutdown, a hanging member must leave enough time to deregister at another member.
   const store = clientStore(client, (): number =>
     requestTimeoutMs(agent.isRemovingAddresses ? flags.shutdownTimeout / 2 : settings.refreshMs),
   )
-  const looksFirst = flags.once === true
-  const follow = looksFirst ? undefined : client.followTogether.bind(client)
-  const agent = new Agent({
-    store,
-    settings,
-    log,
-    follow,
-    shutdownMs: flags.shutdownTimeout,
-    checksFirst: looksFirst,
-    takesOver,
-  })
-  const over = new AbortController()
-  const source = feed({ agent, store, log, signal: over.signal })
+  const checksFirst = flags.once === true
+  const follow = checksFirst ? undefined : client.followTogether.bind(client)
+  const agent = new Agent({ store, settings, log, follow, shutdownMs: flags.shutdownTimeout, checksFirst, takesOver })
+  const shutdown = new AbortController()
+  const source = createSource({ agent, store, log, signal: shutdown.signal })
   const supervisor =
     program &&
     new Supervisor({
@@ -105,21 +97,21 @@ export async function runAgent({
       listing: agentListing(agent, flags.deregisterOnExit),
       settings: { lingerMs: program.lingerMs, unlistMs: flags.shutdownTimeout },
     })
-  using signals = new Signals()
+  using signals = new SignalHandlers()
   await using reports = new AsyncDisposableStack()
   const ended = Promise.withResolvers<number>()
   if (supervisor === undefined) {
-    signals.on([...ENDING, 'SIGQUIT'], () => ended.resolve(0))
+    signals.on([...STOP_SIGNALS, 'SIGQUIT'], () => ended.resolve(0))
     signals.on(['SIGUSR1'], () => resync(agent, source))
     signals.on(['SIGUSR2'], () => log.info({ instances: agent.status }, 'state'))
     signals.on(['SIGHUP'], () => log.info({}, 'nothing to read again'))
   } else {
     ended.resolve(supervisor.done)
-    passSignals(signals, supervisor)
+    forwardSignals(signals, supervisor)
     if (flags.deregisterOnExit) signals.on(['SIGQUIT'], () => void forwardQuitSignal(supervisor, agent))
     warnOfKillMode(log)
   }
-  let removes = flags.deregisterOnExit
+  let shouldDeregister = flags.deregisterOnExit
   try {
     const socketPath = await openReports(reports, flags, agent, supervisor, log)
     if (supervisor !== undefined) {
@@ -128,30 +120,34 @@ export async function runAgent({
       if (!supervisor.isRunning) return await supervisor.done
     }
     if (source.reload !== undefined) signals.on(['SIGHUP'], source.reload)
-    const early = await Promise.race([ended.promise, source.begin()])
-    if (flags.once !== true || early !== undefined) return await ended.promise
+    const earlyStatus = await Promise.race([ended.promise, source.start()])
+    if (flags.once !== true || earlyStatus !== undefined) return await ended.promise
     await Promise.race([agent.settled(), ended.promise])
-    removes = false
+    shouldDeregister = false
     const unlisted = agent.status.filter(({ status }) => status === 'critical')
     for (const { name, id, reason } of unlisted) log.error({ name, id, reason }, 'not listed: its check does not pass')
     return unlisted.length === 0 ? 0 : 1
   } finally {
-    over.abort(new Error('told to end'))
-    // Each gets its turn, whatever became of the others: what stays open would keep the process.
-    for (const end of [() => source.end(), () => supervisor?.stop() ?? agent.close(removes), () => source.release()])
+    shutdown.abort(new Error('told to end'))
+    // Run every cleanup step even if one fails. Anything left open would keep the process alive.
+    for (const end of [
+      () => source.end(),
+      () => supervisor?.stop() ?? agent.close(shouldDeregister),
+      () => source.release(),
+    ])
       await end().catch((error: unknown) => log.error({ err: error }, 'could not end in order'))
   }
 }
 
-function resync(agent: Agent, source: Feed): void {
+function resync(agent: Agent, source: ServiceSource): void {
   agent.resync()
   source.resync()
 }
 
-/** The program gets the very signal that stops the agent. */
-function passSignals(signals: Signals, supervisor: Supervisor): void {
-  signals.on(PASSED_ON, (signal) => supervisor.forwardSignal(signal))
-  signals.on(ENDING, (signal) => {
+/** The program receives the same signal that stops the agent. */
+function forwardSignals(signals: SignalHandlers, supervisor: Supervisor): void {
+  signals.on(FORWARDED_SIGNALS, (signal) => supervisor.forwardSignal(signal))
+  signals.on(STOP_SIGNALS, (signal) => {
     if (supervisor.ending.aborted) supervisor.force(signal)
     else void supervisor.stop({ signal, isDelivered: (signal === 'SIGINT' && isatty(0)) || unitHasSignalledAll() })
   })

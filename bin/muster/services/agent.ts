@@ -1,12 +1,11 @@
 /**
- * `muster agent`: tells the agents of this machine to drain, to compare, and asks what they know.
- *
- * Owns: its flags and output. Leaves to others: finding the agents (`src/agents/register/control-client.ts`).
+ * `muster agent`: drains instances, triggers a resync, or prints the status of the agents on this machine.
+ * `src/agents/register/control-client.ts` finds and contacts them.
  */
 
 import type { Command } from 'commander'
 import { drainViaAgent, fetchAgentReports, resyncAll } from '../../../src/agents/register/control-client.ts'
-import { runCommand, say } from '../cli/exit.ts'
+import { printNotice, runCommand } from '../cli/exit.ts'
 import { print, printLine } from '../cli/output.ts'
 import { runtimeFolder } from './agent-flags.ts'
 
@@ -23,7 +22,6 @@ Examples:
   muster agent drain web host1:web:8080
   muster agent undrain web`
 
-/** Adds the commands. */
 export function addAgent(program: Command): void {
   const agent = program
     .command('agent')
@@ -43,8 +41,8 @@ export function addAgent(program: Command): void {
     .command('resync')
     .description('check the registered keys now, and repair them')
     .action(() =>
-      askingAll(async (onSilent) => {
-        const count = await resyncAll(runtimeFolder(), onSilent)
+      queryAllAgents(async (onNoResponse) => {
+        const count = await resyncAll(runtimeFolder(), onNoResponse)
         print(`${count} agents were told`)
         return count
       }),
@@ -53,8 +51,8 @@ export function addAgent(program: Command): void {
     .command('status')
     .description('print the status of all agents as JSON, even while the store is unreachable')
     .action(() =>
-      askingAll(async (onSilent) => {
-        const agents = (await fetchAgentReports(runtimeFolder(), onSilent)).map(({ report }) => report)
+      queryAllAgents(async (onNoResponse) => {
+        const agents = (await fetchAgentReports(runtimeFolder(), onNoResponse)).map(({ report }) => report)
         print(JSON.stringify({ agents }, undefined, 2))
         return agents.length
       }),
@@ -67,16 +65,16 @@ async function drain(name: string, id: string | undefined, drained: boolean): Pr
     printLine(`${body['id']}: ${body['status']}`)
     return 0
   }
-  say(body.message ?? `status ${status}`)
+  printNotice(body.message ?? `status ${status}`)
   return 1
 }
 
-/** Fails unless there is an agent, and all have answered. @param ask Returns how many have. */
-function askingAll(ask: (onSilent: (path: string) => void) => Promise<number>): Promise<void> {
+/** Fails unless there is at least one agent and all agents respond. @param query Returns the number of agents that responded. */
+function queryAllAgents(query: (onNoResponse: (path: string) => void) => Promise<number>): Promise<void> {
   return runCommand(async () => {
-    const silent: string[] = []
-    const count = await ask((path) => silent.push(path))
-    for (const path of silent) say(`the agent at ${path} does not answer`)
-    return count > 0 && silent.length === 0 ? 0 : 1
+    const unresponsive: string[] = []
+    const count = await query((path) => unresponsive.push(path))
+    for (const path of unresponsive) printNotice(`the agent at ${path} does not answer`)
+    return count > 0 && unresponsive.length === 0 ? 0 : 1
   })
 }

@@ -1,7 +1,6 @@
 /**
- * `muster ambassador`: fixed addresses in front of services whose instances come and go.
- *
- * Owns: its flags, signals, exit status. Leaves to others: serving (`src/agents/ambassador/`).
+ * `muster ambassador`: a TCP proxy that gives a service a fixed address while its instances change. This file has the flags and signals,
+ * and the proxy is in `src/agents/ambassador/`.
  */
 
 import process from 'node:process'
@@ -24,7 +23,7 @@ import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 interface AmbassadorFlags extends CacheFlags, ConnectionFlags, LookupFlags {
   readonly listen?: string
   readonly balance?: Balance
-  /** Milliseconds, and so the other times. */
+  /** Milliseconds, like the other durations here. */
   readonly connectTimeout?: number
   readonly wait?: number
   readonly drainTimeout?: number
@@ -51,7 +50,6 @@ Examples:
   muster ambassador web=127.0.0.1:8080 db=:5432 --status-addr :9130
   muster ambassador web --listen 0.0.0.0:80 --balance least --drain-timeout 5m`
 
-/** Adds the command. */
 export function addAmbassador(program: Command): void {
   const command = program
     .command('ambassador')
@@ -100,11 +98,14 @@ function run(names: readonly string[], flags: AmbassadorFlags): Promise<number> 
 }
 
 async function serve(names: readonly string[], flags: AmbassadorFlags, log: AgentLog): Promise<void> {
-  const look = lookupOf(flags)
+  const lookup = lookupOf(flags)
   const { listen, statusAddr } = flags
-  // A name alone is one listener, at --listen; more of them would need more addresses.
+  // `--listen` gives one address, so it works with exactly one name.
   const [only = ''] = names
-  const listeners = parseListeners(listen === undefined ? names : names.length === 1 ? [`${only}=${listen}`] : [], look)
+  const listeners = parseListeners(
+    listen === undefined ? names : names.length === 1 ? [`${only}=${listen}`] : [],
+    lookup,
+  )
   const serving = resolveServing({
     balance: flags.balance,
     connectMs: flags.connectTimeout,
@@ -112,34 +113,34 @@ async function serve(names: readonly string[], flags: AmbassadorFlags, log: Agen
     drainMs: flags.drainTimeout,
     connectionsMax: flags.maxConnections,
   })
-  const statusAt = statusAddr === undefined ? undefined : parseListen(statusAddr)
+  const statusAddress = statusAddr === undefined ? undefined : parseListen(statusAddr)
   const connection = await connectionOf(flags)
-  await using cache = cacheOf(flags, 'ambassador', [listeners.map(({ service }) => service), look], log, connection)
+  await using cache = cacheOf(flags, 'ambassador', [listeners.map(({ service }) => service), lookup], log, connection)
   const { hooks } = new StoreHealth(log, cache, 'the last known instances stay in use, and this keeps trying')
   await using client = new MusterClient({ ...connection, logger: log, hooks })
-  const ambassador = new Ambassador(listeners, { client, lookup: look, serving, log, cache })
-  const told = Promise.withResolvers<void>()
-  let isTold = false
+  const ambassador = new Ambassador(listeners, { client, lookup, serving, log, cache })
+  const stopRequested = Promise.withResolvers<void>()
+  let isStopping = false
   const stop = (): void => {
-    if (isTold) ambassador.reset()
-    isTold = true
-    told.resolve()
+    if (isStopping) ambassador.reset()
+    isStopping = true
+    stopRequested.resolve()
   }
   process.on('SIGINT', stop).on('SIGTERM', stop)
-  let report: StatusServer | undefined
+  let statusServer: StatusServer | undefined
   try {
     await ambassador.open()
-    report = statusAt === undefined ? undefined : await serveAmbassadorStatus(statusAt, ambassador)
+    statusServer = statusAddress === undefined ? undefined : await serveAmbassadorStatus(statusAddress, ambassador)
     for (const { settings, address } of ambassador.listeners) {
       const at = formatAddress({ host: address.address, port: address.port })
       log.info({ service: settings.service, address: at }, 'listening')
     }
-    if (report !== undefined) log.info({ port: report.port }, 'serving the status')
-    await told.promise
+    if (statusServer !== undefined) log.info({ port: statusServer.port }, 'serving the status')
+    await stopRequested.promise
     log.info({}, 'stopping: no new connections are accepted')
   } finally {
-    await ambassador.close(isTold ? flags.shutdownTimeout : 0)
-    await report?.close()
+    await ambassador.close(isStopping ? flags.shutdownTimeout : 0)
+    await statusServer?.close()
     process.off('SIGINT', stop).off('SIGTERM', stop)
   }
 }

@@ -1,7 +1,5 @@
 /**
- * The options of `muster register` that describe a check.
- *
- * Owns: their flags. Leaves to others: their bounds and mistakes (`src/agents/register/checks/`).
+ * The health check options of `muster register` and other commands. `src/agents/register/checks/` validates their values.
  */
 
 import type { Command } from 'commander'
@@ -13,7 +11,7 @@ import { collect, spanMs } from '../cli/go-values.ts'
 
 export interface CheckFlags {
   readonly check?: string
-  /** Milliseconds, and so the other times. */
+  /** Milliseconds, like the other durations here. */
   readonly checkInterval?: number
   readonly checkTimeout?: number
   readonly rise?: number
@@ -31,7 +29,7 @@ export interface CheckFlags {
 
 const COUNT_MAX = 1_000
 
-/** Adds them. */
+/** Adds all check options. */
 export function addCheckOptions(command: Command): Command {
   return addHealthOptions(command, '10s')
     .option('--initial-status <STATUS>', 'status before the first check: passing or critical (default: critical)')
@@ -42,7 +40,7 @@ export function addCheckOptions(command: Command): Command {
     )
 }
 
-/** Adds those that say nothing of a registration. */
+/** Adds the check options that also apply without a registration. */
 export function addHealthOptions(command: Command, intervalDefault: string): Command {
   return command
     .option('--check <CHECK>', 'health check; see below')
@@ -67,16 +65,18 @@ export function addHealthOptions(command: Command, intervalDefault: string): Com
     )
 }
 
-/** Undefined: there is none. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
+/** Returns undefined without `--check`. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
 export function checkOf(flags: CheckFlags): CheckOptions | undefined {
   const { check, checkInterval, checkTimeout, rise, fall, initialStatus, deregisterAfter } = flags
   const http = httpOptionsOf(flags)
   if (check === undefined) {
     if (Object.keys(http).length === 0) return undefined
-    throw wrong('the options of an HTTP check need --check; in a file of services they are fields of "check"')
+    throw badSettingsError(
+      'the options of an HTTP check need --check; in a file of services they are fields of "check"',
+    )
   }
   if (initialStatus !== undefined && initialStatus !== 'passing' && initialStatus !== 'critical') {
-    throw wrong('--initial-status must be passing or critical')
+    throw badSettingsError('--initial-status must be passing or critical')
   }
   return {
     ...parseCheckText(check),
@@ -105,6 +105,6 @@ function httpOptionsOf(flags: CheckFlags): HttpCheckOptions {
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined))
 }
 
-function wrong(message: string): RegisterError {
+function badSettingsError(message: string): RegisterError {
   return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', message)
 }

@@ -7,8 +7,8 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { print } from '../cli/output.ts'
-import { type AgentFlags, announcingOf } from './agent-flags.ts'
-import { exitStatusOf, namedInstance } from './named-instance.ts'
+import { type AgentFlags, announceSettingsOf } from './agent-flags.ts'
+import { exitStatusOf, findInstance } from './named-instance.ts'
 
 const HELP = `
 It removes what "muster register --permanent" has written, or the record of a crash. Give the same --layout, --prefix and
@@ -35,9 +35,9 @@ export function addDeregister(program: Command): void {
 }
 
 async function run(name: string, id: string | undefined, flags: AgentFlags): Promise<void> {
-  const settings = announcingOf(flags)
+  const settings = announceSettingsOf(flags)
   await using client = new MusterClient(await connectionOf(flags))
-  const instance = namedInstance(await allInstances(client, name, settings), name, id)
+  const instance = findInstance(await allInstances(client, name, settings), name, id)
   await deregister(client, instance, settings)
   print(`${printable(instance.id)}: removed`)
 }

@@ -1,8 +1,8 @@
 /**
- * `muster discover`: the services, or the instances of one, now or as they change.
+ * `muster discover`: lists the services or the instances of one service, once or after each change.
  *
- * Owns: its flags, signals, exit status, and saying that the store cannot be asked. Leaves to others: what instances there are
- * (`src/catalog/`), how they look (instance-text).
+ * This file has the flags, signals, exit status and outage messages. `src/catalog/` reads the instances, and `instance-text.ts` formats
+ * them.
  */
 
 import process from 'node:process'
@@ -12,15 +12,15 @@ import { instancesIn, resolveLookup, servicesRootOf } from '../../../src/catalog
 import { readAllServices, readService, readValues } from '../../../src/catalog/reading.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
-import { failureText, say } from '../cli/exit.ts'
+import { formatError, printNotice } from '../cli/exit.ts'
 import { collect } from '../cli/go-values.ts'
 import { write } from '../cli/output.ts'
 import { reportStale } from '../cli/stale.ts'
-import { INSTANCE_FORMS, type InstanceForm, instanceText, servicesText } from './instance-text.ts'
+import { INSTANCE_FORMATS, type InstanceFormat, instanceText, servicesText } from './instance-text.ts'
 import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 
-/** Exit statuses; 4 as of etcdctl for a key that is not there. */
-const EXIT = { done: 0, failed: 1, nobody: 4 } as const
+/** Exit statuses. 4 is etcdctl's status for a missing key. */
+const EXIT = { done: 0, failed: 1, notFound: 4 } as const
 
 interface DiscoverFlags extends ConnectionFlags, LookupFlags {
   readonly output?: string
@@ -44,13 +44,12 @@ Examples:
   muster discover web --follow -o json | while read -r list; do …; done
   eval "$(muster discover db -o env)"; psql -h $DB_1_HOST -p $DB_1_PORT`
 
-/** Adds the command. */
 export function addDiscover(program: Command): void {
   const command = program
     .command('discover')
     .description('list the services, or the instances of one')
     .argument('[NAME]', 'name of the service')
-    .option('-o, --output <FORMAT>', 'table, json or env (default: table)', formOf)
+    .option('-o, --output <FORMAT>', 'table, json or env (default: table)', parseFormat)
     .option('-f, --follow', 'keep running, and print the list after each change')
     .option('--all', 'include instances that are critical or draining')
     .option('--tag <TAG>', 'only instances with this tag; may be repeated', collect)
@@ -65,66 +64,70 @@ export function addDiscover(program: Command): void {
     })
 }
 
-/** Flags before the command's name reach us as they are; `simple` and `extended` are the general ones for a table. */
-function formOf(text: string): InstanceForm {
+/** A global `--output` before the command name is passed through unchanged, so its values `simple` and `extended` select the table. */
+function parseFormat(text: string): InstanceFormat {
   if (text === 'simple' || text === 'extended') return 'table'
-  const form = INSTANCE_FORMS.find((each) => each === text)
-  if (form === undefined) throw new InvalidArgumentError(`Expected one of ${INSTANCE_FORMS.join(', ')}.`)
-  return form
+  const format = INSTANCE_FORMATS.find((each) => each === text)
+  if (format === undefined) throw new InvalidArgumentError(`Expected one of ${INSTANCE_FORMATS.join(', ')}.`)
+  return format
 }
 
 async function run(name: string | undefined, flags: DiscoverFlags): Promise<number> {
-  const over = new AbortController()
-  const stop = (): void => over.abort()
+  const abortController = new AbortController()
+  const stop = (): void => abortController.abort()
   process.on('SIGINT', stop).on('SIGTERM', stop)
   const tags = flags.tag === undefined ? {} : { tags: flags.tag }
-  const options = { ...lookupOf(flags), ...tags, healthyOnly: flags.all !== true, signal: over.signal }
+  const options = { ...lookupOf(flags), ...tags, healthyOnly: flags.all !== true, signal: abortController.signal }
   try {
-    const form = formOf(flags.output ?? 'table')
-    const shown = new Shown(form)
+    const format = parseFormat(flags.output ?? 'table')
+    const printer = new ListPrinter(format)
     await using client = new MusterClient({
       ...(await connectionOf(flags)),
-      ...(flags.follow === true ? { hooks: { retry: ({ error }) => shown.failed(error) } } : {}),
+      ...(flags.follow === true ? { hooks: { retry: ({ error }) => printer.onRetry(error) } } : {}),
     })
     if (name === undefined || flags.follow !== true) {
       const { status, isStale } = await (name === undefined
-        ? listServices(client, options, form === 'json' ? form : 'table')
-        : listInstances(client, name, options, form))
+        ? listServices(client, options, format === 'json' ? format : 'table')
+        : listInstances(client, name, options, format))
       return (isStale && reportStale(flags)) || status
     }
     let isFirst = true
     for await (const list of discover(client, name, options)) {
-      shown.show(list)
-      if (isFirst && list.instances.length === 0) await sayIfUnknown(client, name, options)
+      printer.print(list)
+      if (isFirst && list.instances.length === 0) await warnIfUnknown(client, name, options)
       isFirst = false
     }
     return EXIT.done
   } catch (error) {
-    if (over.signal.aborted) return EXIT.done
+    if (abortController.signal.aborted) return EXIT.done
     if (!(error instanceof Error)) throw error
-    say(failureText(error))
+    printNotice(formatError(error))
     return EXIT.failed
   } finally {
     process.off('SIGINT', stop).off('SIGTERM', stop)
   }
 }
 
-/** It is only a hint, so a store that has gone away meanwhile does not end the command. */
-async function sayIfUnknown(client: MusterClient, name: string, options: DiscoverOptions): Promise<void> {
-  const place = resolveLookup(name, options)
-  const read = await readValues(client, place.directory, options).catch(() => undefined)
+/** This is only a hint, so a failure to read from the store is ignored. */
+async function warnIfUnknown(client: MusterClient, name: string, options: DiscoverOptions): Promise<void> {
+  const location = resolveLookup(name, options)
+  const read = await readValues(client, location.directory, options).catch(() => undefined)
   if (read?.isThere === false)
-    say(`there is no service "${place.name}" below ${servicesRootOf(options)} yet: waiting for it`)
+    printNotice(`there is no service "${location.name}" below ${servicesRootOf(options)} yet: waiting for it`)
 }
 
-interface Listed {
+interface ListResult {
   readonly status: number
   readonly isStale: boolean
 }
 
-async function listServices(client: MusterClient, options: DiscoverOptions, form: 'table' | 'json'): Promise<Listed> {
+async function listServices(
+  client: MusterClient,
+  options: DiscoverOptions,
+  format: 'table' | 'json',
+): Promise<ListResult> {
   const { services, isStale } = await readAllServices(client, options, options)
-  write(servicesText(services, form))
+  write(servicesText(services, format))
   return { status: EXIT.done, isStale }
 }
 
@@ -132,51 +135,53 @@ async function listInstances(
   client: MusterClient,
   name: string,
   options: DiscoverOptions,
-  form: InstanceForm,
-): Promise<Listed> {
-  const place = resolveLookup(name, options)
-  const { addresses, records, index, isKnown, isStale } = await readService(client, place, options)
-  const instances = instancesIn(place, addresses, records)
-  write(instanceText({ name: place.name, instances, index, stale: isStale }, form))
+  format: InstanceFormat,
+): Promise<ListResult> {
+  const location = resolveLookup(name, options)
+  const { addresses, records, index, isKnown, isStale } = await readService(client, location, options)
+  const instances = instancesIn(location, addresses, records)
+  write(instanceText({ name: location.name, instances, index, stale: isStale }, format))
   if (instances.length > 0) return { status: EXIT.done, isStale }
   if (!isKnown)
-    say(`there is no service "${place.name}" below ${servicesRootOf(options)}: "muster discover" lists the services`)
-  else if (instancesIn({ ...place, healthyOnly: false }, addresses, records).length > 0) {
-    say(`no instance of "${place.name}" is healthy: --all says why`)
+    printNotice(
+      `there is no service "${location.name}" below ${servicesRootOf(options)}: "muster discover" lists the services`,
+    )
+  else if (instancesIn({ ...location, healthyOnly: false }, addresses, records).length > 0) {
+    printNotice(`no instance of "${location.name}" is healthy: --all says why`)
   }
-  return { status: EXIT.nobody, isStale }
+  return { status: EXIT.notFound, isStale }
 }
 
-/** What was printed, and whether it is said that it may be old. */
-class Shown {
-  readonly #form: InstanceForm
+/** Prints each list that differs from the previous one, and reports each outage and recovery once. */
+class ListPrinter {
+  readonly #format: InstanceFormat
   #text: string | undefined
-  #isAway = false
+  #isInOutage = false
 
-  constructor(form: InstanceForm) {
-    this.#form = form
+  constructor(format: InstanceFormat) {
+    this.#format = format
   }
 
-  /** A request is sent again. Once there is a list, only the list tells whether anybody answers. */
-  failed(error: Error): void {
-    if (this.#text === undefined) this.#away(`${error.message}: waiting for a server to answer`)
+  /** Called when a request is retried. After the first list, outages are detected from the list's `stale` flag instead. */
+  onRetry(error: Error): void {
+    if (this.#text === undefined) this.#reportOutage(`${error.message}: waiting for a server to answer`)
   }
 
-  show(list: InstanceList): void {
-    if (list.stale) this.#away('no server answers: using the last known instances')
-    else if (this.#isAway) {
-      this.#isAway = false
-      say('a server answers again')
+  print(list: InstanceList): void {
+    if (list.stale) this.#reportOutage('no server answers: using the last known instances')
+    else if (this.#isInOutage) {
+      this.#isInOutage = false
+      printNotice('a server answers again')
     }
-    const text = instanceText(list, this.#form)
+    const text = instanceText(list, this.#format)
     if (text === this.#text) return
     this.#text = text
-    write(`${text}${this.#form === 'json' ? '' : '\n'}`)
+    write(`${text}${this.#format === 'json' ? '' : '\n'}`)
   }
 
-  #away(why: string): void {
-    if (this.#isAway) return
-    this.#isAway = true
-    say(why)
+  #reportOutage(message: string): void {
+    if (this.#isInOutage) return
+    this.#isInOutage = true
+    printNotice(message)
   }
 }

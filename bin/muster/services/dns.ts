@@ -1,7 +1,6 @@
 /**
- * `muster dns`: registered services as names, for programs that know no other way to find them.
- *
- * Owns: its flags, signals, exit status. Leaves to others: serving (`src/agents/dns/`).
+ * `muster dns`: serves registered services over DNS, for programs that have no other way to discover them. This file has the flags and
+ * signals, and the server is in `src/agents/dns/`.
  */
 
 import process from 'node:process'
@@ -19,7 +18,7 @@ import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { withLog } from '../cli/log.ts'
 
-interface DnsFlags extends ConnectionFlags, CacheFlags {
+interface DnsCommandFlags extends ConnectionFlags, CacheFlags {
   readonly listen?: string
   readonly domain?: string
   readonly datacenter?: string
@@ -45,7 +44,6 @@ Examples:
   muster dns --listen 127.0.0.1:5353 --domain muster,consul --forward 10.0.0.2
   dig -p 5353 @127.0.0.1 web.service.muster SRV`
 
-/** Adds the command. */
 export function addDns(program: Command): void {
   program
     .command('dns')
@@ -66,24 +64,24 @@ export function addDns(program: Command): void {
     })
 }
 
-function run(flags: DnsFlags): Promise<number> {
+function run(flags: DnsCommandFlags): Promise<number> {
   return withLog(flags, (log) => serve(flags, log).then(() => 0))
 }
 
-async function serve(flags: DnsFlags, log: AgentLog): Promise<void> {
+async function serve(flags: DnsCommandFlags, log: AgentLog): Promise<void> {
   const settings = resolveDnsSettings({ ...flags, ttlMs: flags.ttl })
   const connection = await connectionOf(flags)
   await using cache = cacheOf(flags, 'dns', settings.prefix, log, connection)
   const { hooks } = new StoreHealth(log, cache, 'names keep their last addresses, and this keeps trying')
   await using client = new MusterClient({ ...connection, logger: log, hooks })
-  const told = Promise.withResolvers<void>()
-  const stop = (): void => told.resolve()
+  const stopRequested = Promise.withResolvers<void>()
+  const stop = (): void => stopRequested.resolve()
   process.on('SIGINT', stop).on('SIGTERM', stop)
   try {
     const server = await DnsServer.open(settings, followedStore(client, settings.prefix, log, cache), log)
     const { domains } = settings
     for (const address of server.addresses) log.info({ address: formatAddress(address), domains }, 'answering')
-    await told.promise
+    await stopRequested.promise
     await server.close()
   } finally {
     process.off('SIGINT', stop).off('SIGTERM', stop)

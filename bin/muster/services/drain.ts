@@ -1,8 +1,8 @@
 /**
- * `muster drain` and `muster undrain`: takes an instance out of use from any machine, and puts it back.
+ * `muster drain` takes an instance out of service from any machine, and `muster undrain` puts it back.
  *
- * Owns: their flags, finding the instance that is meant, and waiting until its agent has followed. Leaves to others: the key
- * (`src/catalog/drain.ts`).
+ * Both find the instance, write or delete its drain key, and wait until its agent has applied the change. The key is defined in
+ * `src/catalog/drain.ts`.
  */
 
 import process from 'node:process'
@@ -21,9 +21,9 @@ import { commandLine } from '../../../src/platform/shell-words.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { print } from '../cli/output.ts'
-import { exitStatusOf, isNamed, namedInstance, onlyOne } from './named-instance.ts'
+import { exitStatusOf, findInstance, matchesIdOrAddress, requireSingleId } from './named-instance.ts'
 
-/** Longer than the time between two readings of an agent that has no stream. Milliseconds. */
+/** Longer than the polling interval of an agent that has no watch stream. */
 const WAIT_MS_DEFAULT = 15_000
 
 interface DrainFlags extends ConnectionFlags {
@@ -33,14 +33,14 @@ interface DrainFlags extends ConnectionFlags {
   readonly wait: number
 }
 
-/** One run of either command. */
-interface Run {
+/** The state of one invocation of either command. */
+interface DrainContext {
   readonly client: MusterClient
   readonly name: string
   readonly prefix: string
   readonly flags: DrainFlags
   readonly instances: readonly ServiceInstance[]
-  /** Clean path of the service's drains. */
+  /** The normalized path of the directory that holds the service's drain keys. */
   readonly directory: string
 }
 
@@ -53,7 +53,6 @@ Examples:
   muster drain web host1:web:8080 --reason 'kernel upgrade'
   muster undrain web host1:web:8080`
 
-/** Adds both commands. */
 export function addDrainCommands(program: Command): void {
   const add = (verb: string, description: string, work: typeof drain): Command =>
     program
@@ -78,70 +77,77 @@ export function addDrainCommands(program: Command): void {
   add('undrain', 'put a drained instance back into service', undrain)
 }
 
-async function run(given: string, flags: DrainFlags, work: (run: Run) => Promise<void>): Promise<void> {
+async function run(given: string, flags: DrainFlags, work: (run: DrainContext) => Promise<void>): Promise<void> {
   const { prefix } = resolveAnnounceOptions(flags.prefix === undefined ? {} : { prefix: flags.prefix })
-  const place = resolveLookup(given, { prefix, healthyOnly: false })
+  const location = resolveLookup(given, { prefix, healthyOnly: false })
   await using client = new MusterClient(await connectionOf(flags))
-  const { addresses, records } = await readService(client, place, { quorum: true })
-  const { name } = place
-  const instances = instancesIn(place, addresses, records).filter((one) => !isCrashed(one))
+  const { addresses, records } = await readService(client, location, { quorum: true })
+  const { name } = location
+  const instances = instancesIn(location, addresses, records).filter((one) => !isCrashed(one))
   await work({ client, name, prefix, flags, instances, directory: drainDirectory(prefix, name) })
 }
 
-async function drain(run: Run, given: string | undefined): Promise<void> {
+async function drain(run: DrainContext, given: string | undefined): Promise<void> {
   const { client, name, instances, directory, flags } = run
   const { reason = '' } = flags
   if (reason.length > REASON_CHARS_MAX) throw new Error(`--reason has more than ${REASON_CHARS_MAX} characters`)
-  const { id, ttl } = namedInstance(instances, name, given)
+  const { id, ttl } = findInstance(instances, name, given)
   // Only muster's agents write a TTL into the record.
   if (ttl === 0) throw new Error(`no agent of muster announces "${id}", so nobody would follow a drain`)
   await client.set(`${directory}/${instanceId(id, { asWritten: true })}`, reason)
   const isDone = (instance: ServiceInstance | undefined): boolean =>
     instance === undefined || (instance.status === 'draining' && (instance.reason ?? '') === reason)
-  await report(run, id, isDone, 'the drain is stored, and stays until "muster undrain"')
+  await waitForAgent(run, id, isDone, 'the drain is stored, and stays until "muster undrain"')
 }
 
-async function undrain(run: Run, given: string | undefined): Promise<void> {
+async function undrain(run: DrainContext, given: string | undefined): Promise<void> {
   const { client, name, instances, directory } = run
   const { values: drains } = await readValues(client, directory, { quorum: true })
-  const isMeant = (id: string): boolean =>
-    given === undefined || given === id || instances.some((each) => each.id === id && isNamed(each, given))
-  const stored = [...drains.keys()].filter(isMeant)
-  // Undraining twice is no mistake.
-  const ids = stored.length > 0 ? stored : instances.map(({ id }) => id).filter(isMeant)
-  const id = onlyOne(ids, `instance${given === undefined ? '' : ` "${given}"`} of "${name}"`, 'nothing is drained')
+  const isSelected = (id: string): boolean =>
+    given === undefined || given === id || instances.some((each) => each.id === id && matchesIdOrAddress(each, given))
+  const stored = [...drains.keys()].filter(isSelected)
+  // Undraining twice is not an error.
+  const ids = stored.length > 0 ? stored : instances.map(({ id }) => id).filter(isSelected)
+  const id = requireSingleId(
+    ids,
+    `instance${given === undefined ? '' : ` "${given}"`} of "${name}"`,
+    'nothing is drained',
+  )
   if (drains.has(id)) await client.delete(`${directory}/${id}`)
   const isDone = (instance: ServiceInstance | undefined): boolean => {
-    // One that was listed is missing for a moment, between its record and its address.
+    // A listed instance may be missing briefly, between the updates of its record and its address.
     if (instance === undefined) return !instances.some((each) => each.id === id)
     if (instance.reason !== LOCAL_DRAIN) return instance.status !== 'draining'
     throw new Error(`"${id}" was ${LOCAL_DRAIN}: run this there: ${commandLine(['muster', 'agent', 'undrain', name])}`)
   }
-  await report(run, id, isDone, 'the drain is gone from the store')
+  await waitForAgent(run, id, isDone, 'the drain is gone from the store')
 }
 
-/** Prints the instance's status once it is what was asked for. @param sofar What holds if the agent does not follow. */
-async function report(
-  { client, name, prefix, flags }: Run,
+/**
+ * Prints the instance's status once `isDone` accepts it. @param stateText Describes the state of the store, for the error if the agent does
+ * not react.
+ */
+async function waitForAgent(
+  { client, name, prefix, flags }: DrainContext,
   id: string,
   isDone: (instance: ServiceInstance | undefined) => boolean,
-  sofar: string,
+  stateText: string,
 ): Promise<void> {
   if (flags.wait === 0) return
   const signal = AbortSignal.timeout(Math.ceil(flags.wait))
   for await (const { instances } of discover(client, name, { prefix, healthyOnly: false, signal })) {
     const instance = instances.find((each) => each.id === id)
-    // Addresses and records come over two streams, so an instance that has just lost its address may be missing for a moment.
+    // Addresses and records arrive on separate streams, so an instance that has just lost its address may be missing briefly.
     if (instance === undefined && (await isListed(client, resolveLookup(name, { prefix, healthyOnly: false }), id)))
       continue
     if (isDone(instance)) return print(`${printable(id)}: ${instance?.status ?? 'not listed'}`)
   }
   throw new Error(
-    `${sofar}, but the agent of "${id}" has not followed. It may be down, or without the right to read the service`,
+    `${stateText}, but the agent of "${id}" has not followed. It may be down, or without the right to read the service`,
   )
 }
 
-async function isListed(client: Run['client'], place: ServiceLookup, id: string): Promise<boolean> {
-  const { addresses, records } = await readService(client, place, { quorum: true })
-  return instancesIn(place, addresses, records).some((each) => each.id === id)
+async function isListed(client: DrainContext['client'], location: ServiceLookup, id: string): Promise<boolean> {
+  const { addresses, records } = await readService(client, location, { quorum: true })
+  return instancesIn(location, addresses, records).some((each) => each.id === id)
 }

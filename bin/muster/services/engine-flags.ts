@@ -1,15 +1,13 @@
 /**
- * Which container engine `muster registrator` follows.
- *
- * Owns: `--docker`, `--podman`, and Docker's own variables, in their order.
+ * Selects the container engine for `muster registrator`, from `--podman`, `--docker` or Docker's environment variables, in that order.
  */
 
 import { existsSync } from 'node:fs'
 import { DOCKER_SOCKET, engineTlsFromEnv } from '../../../src/agents/engine-target.ts'
 import { Engine } from '../../../src/agents/registrator/engine.ts'
-import { variable } from '../cli/endpoints.ts'
+import { firstEnv } from '../cli/endpoints.ts'
 
-/** The machine's own, and where the old registrator's documentation has it in a container. */
+/** The standard socket, and the path at which the original registrator's documentation mounts it in a container. */
 const DOCKER_SOCKETS = [DOCKER_SOCKET, '/tmp/docker.sock'] as const
 const PODMAN_SOCKET = '/run/podman/podman.sock'
 
@@ -22,6 +20,6 @@ export interface EngineFlags {
 export function engineOf({ docker, podman }: EngineFlags): Engine {
   if (podman !== undefined) return new Engine(podman === true ? PODMAN_SOCKET : podman)
   const found = DOCKER_SOCKETS.find((path) => existsSync(path)) ?? DOCKER_SOCKETS[0]
-  const target = docker ?? variable('DOCKER_HOST') ?? found
+  const target = docker ?? firstEnv('DOCKER_HOST') ?? found
   return new Engine(target, engineTlsFromEnv(target, process.env))
 }

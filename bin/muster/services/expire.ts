@@ -1,4 +1,4 @@
-/** `muster expire`: ends the hold of unconfirmed instances (`--hold-mass-expiry`), for an operator who knows that they are dead. */
+/** `muster expire`: removes unconfirmed instances that `--hold-mass-expiry` keeps listed, for an operator who knows that they are dead. */
 
 import type { Command } from 'commander'
 import { removeUnconfirmed } from '../../../src/catalog/unconfirmed.ts'
@@ -7,11 +7,11 @@ import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { connectionOf } from '../cli/connection.ts'
-import { failureText, say } from '../cli/exit.ts'
+import { formatError, printNotice } from '../cli/exit.ts'
 import { print } from '../cli/output.ts'
 
-/** Exit statuses; 4 as of `muster discover`. */
-const EXIT = { done: 0, failed: 1, nobody: 4 } as const
+/** Exit statuses. 4 has the same meaning as in `muster discover`. */
+const EXIT = { done: 0, failed: 1, notFound: 4 } as const
 
 const HELP = `
 Members with --hold-mass-expiry keep instances listed as "unconfirmed" when a whole service stops renewing.
@@ -35,20 +35,20 @@ export function addExpire(program: Command): void {
     })
 }
 
-async function run(name: string, only: string | undefined, flags: ConnectionFlags): Promise<number> {
+async function run(name: string, onlyId: string | undefined, flags: ConnectionFlags): Promise<number> {
   try {
     await using client = new MusterClient(await connectionOf(flags))
     let count = 0
-    for await (const id of removeUnconfirmed(client, name, only)) {
+    for await (const id of removeUnconfirmed(client, name, onlyId)) {
       print(`${printable(id)}: removed`)
       count += 1
     }
     if (count === 0)
-      say(`there is no such unconfirmed instance. To list them: ${commandLine(['muster', 'discover', name])}`)
-    return count === 0 ? EXIT.nobody : EXIT.done
+      printNotice(`there is no such unconfirmed instance. To list them: ${commandLine(['muster', 'discover', name])}`)
+    return count === 0 ? EXIT.notFound : EXIT.done
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    say(failureText(error))
+    printNotice(formatError(error))
     return EXIT.failed
   }
 }

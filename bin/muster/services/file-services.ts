@@ -1,7 +1,6 @@
 /**
- * The services of a file, as an agent announces them, beside whatever else it does.
- *
- * Owns: what of the agent's is the file's, reading it again. Leaves to others: what stands in it (`src/agents/register/services-file.ts`).
+ * Registers the services from a services file with an agent, next to the agent's other services, and reloads the file.
+ * `src/agents/register/services-file.ts` parses it.
  */
 import type { AgentLog } from '../../../src/agents/log.ts'
 import type { Agent } from '../../../src/agents/register/agent.ts'
@@ -11,24 +10,24 @@ export class FileServices {
   readonly #agent: Agent
   readonly #log: AgentLog
   #keys: readonly string[] = []
-  #isOver = false
+  #isClosed = false
 
   constructor(agent: Agent, log: AgentLog) {
     this.#agent = agent
     this.#log = log
   }
 
-  /** Announces these in the place of those before; what did not change is not touched. */
+  /** Replaces the file's previous services. Unchanged services are left alone. */
   replace(services: readonly Service[]): void {
     this.#agent.replace(services, this.#keys)
     this.#keys = services.map(({ instance }) => keyOfInstance(instance))
   }
 
-  /** Reads again; a file that is broken changes nothing, with a line in the log. Never rejects. */
+  /** Rereads the file. If it is invalid, this logs a warning and changes nothing. Never rejects. */
   async reload(read: () => Promise<readonly Service[]>): Promise<void> {
     try {
       const services = await read()
-      if (this.#isOver) return
+      if (this.#isClosed) return
       this.replace(services)
       this.#log.info({ services: services.length }, 'read the services again')
     } catch (error) {
@@ -36,8 +35,8 @@ export class FileServices {
     }
   }
 
-  /** Takes up nothing any more. */
+  /** Makes later reloads have no effect. */
   end(): void {
-    this.#isOver = true
+    this.#isClosed = true
   }
 }

@@ -1,59 +1,59 @@
 /**
- * A list of instances as text: a table for people, JSON for programs, variables for shells.
+ * Formats a list of instances as a table, as JSON, or as shell variables.
  *
- * Owns: the three forms. What stands in the store is never believed: nothing of it can end a quoted word or move a cursor.
+ * Data from the store is untrusted, so it is escaped. It cannot break out of shell quotes or control the terminal.
  */
 
 import type { InstanceList } from '../../../src/catalog/discover.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { reasonText, type ServiceInstance } from '../../../src/catalog/record.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { columns } from '../cli/output.ts'
+import { formatTable } from '../cli/output.ts'
 
-/** Names for `--output`. */
-export const INSTANCE_FORMS = ['table', 'json', 'env'] as const
-export type InstanceForm = (typeof INSTANCE_FORMS)[number]
+/** The values of `--output`. */
+export const INSTANCE_FORMATS = ['table', 'json', 'env'] as const
+export type InstanceFormat = (typeof INSTANCE_FORMATS)[number]
 
-const HEADS = ['ID', 'ADDRESS', 'STATUS', 'TAGS'] as const
+const HEADERS = ['ID', 'ADDRESS', 'STATUS', 'TAGS'] as const
 const STATUSES = ['passing', 'warning', 'critical', 'draining'] as const
-/** Variables for single instances stop here; the list of addresses holds all of them. */
+/** The most instances that get numbered variables. The list of addresses includes all instances. */
 const NUMBERED_MAX = 1_000
 
-/** The list in lines, each with its end. */
-export function instanceText(list: InstanceList, form: InstanceForm): string {
-  if (form === 'json') return `${JSON.stringify(list)}\n`
-  return form === 'env' ? environmentText(list) : tableText(list)
+/** Formats the instances. Every line ends with a line feed. */
+export function instanceText(list: InstanceList, format: InstanceFormat): string {
+  if (format === 'json') return `${JSON.stringify(list)}\n`
+  return format === 'env' ? environmentText(list) : tableText(list)
 }
 
-/** The services with their counts, in lines. */
+/** Formats the services with their instance counts by status. */
 export function servicesText(
   services: ReadonlyMap<string, readonly ServiceInstance[]>,
-  form: 'table' | 'json',
+  format: 'table' | 'json',
 ): string {
-  const counted = Array.from(services, ([name, instances]) => {
+  const rows = Array.from(services, ([name, instances]) => {
     const counts = STATUSES.map(
       (status) => [status, instances.filter((each) => each.status === status).length] as const,
     )
     return { name, ...Object.fromEntries(counts) }
   })
-  if (form === 'json') return `${JSON.stringify({ services: counted })}\n`
-  const heads = ['SERVICE', ...STATUSES.map((status) => status.toUpperCase())]
-  return columns([heads, ...counted.map((service) => Object.values(service).map(String))])
+  if (format === 'json') return `${JSON.stringify({ services: rows })}\n`
+  const headers = ['SERVICE', ...STATUSES.map((status) => status.toUpperCase())]
+  return formatTable([headers, ...rows.map((service) => Object.values(service).map(String))])
 }
 
-/** The two columns for reasons are there only when somebody gives one. */
+/** The SINCE and REASON columns appear only if some instance has a reason. */
 function tableText({ instances }: InstanceList): string {
   const hasReasons = instances.some(({ reason }) => reason !== undefined)
   const rows = instances.map((instance) => {
     const { id, status, tags, since } = instance
     return [id, formatAddress(instance), status, tags.join(','), ...(hasReasons ? [since, reasonText(instance)] : [])]
   })
-  return columns([hasReasons ? [...HEADS, 'SINCE', 'REASON'] : HEADS, ...rows])
+  return formatTable([hasReasons ? [...HEADERS, 'SINCE', 'REASON'] : HEADERS, ...rows])
 }
 
 /**
- * `WEB_COUNT`, `WEB_ADDRESSES` (with commas), and for each `WEB_1_ID`, `_ADDRESS`, `_HOST`, `_PORT`: the name in capitals, with `_` for
- * what no variable's name may have.
+ * Prints `WEB_COUNT`, `WEB_ADDRESSES` (comma-separated), and `WEB_1_ID`, `_ADDRESS`, `_HOST` and `_PORT` for each instance. The prefix is
+ * the service name in upper case, with `_` for characters that a variable name cannot contain.
  */
 function environmentText({ name, instances }: InstanceList): string {
   const upper = name.toUpperCase().replace(/[^A-Z0-9]/g, '_')
@@ -68,10 +68,10 @@ function environmentText({ name, instances }: InstanceList): string {
       [`${at + 1}_PORT`, String(instance.port)],
     ]),
   ]
-  return variables.map(([key, value = '']) => `${prefix}_${key}=${quoted(value)}\n`).join('')
+  return variables.map(([key, value = '']) => `${prefix}_${key}=${shellQuote(value)}\n`).join('')
 }
 
-/** A word that a shell takes for this text and nothing else. */
-function quoted(text: string): string {
+/** Quotes text so that a shell takes it literally. */
+function shellQuote(text: string): string {
   return /^[\w.,:/@%+-]*$/.test(text) ? text : `'${printable(text).replaceAll("'", `'\\''`)}'`
 }

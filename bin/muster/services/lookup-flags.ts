@@ -1,7 +1,5 @@
 /**
- * The flags that say where services are announced, for `muster discover` and `muster ambassador`.
- *
- * Owns: their options.
+ * The flags that specify where services are stored, for `muster discover` and `muster ambassador`.
  */
 import { type Command, Option } from 'commander'
 import type { LookOptions, ReadableLayout } from '../../../src/catalog/instance-list.ts'
@@ -12,7 +10,6 @@ export interface LookupFlags {
   readonly domain?: string
 }
 
-/** Adds them. */
 export function addLookupOptions(command: Command): Command {
   return command
     .addOption(
@@ -27,7 +24,7 @@ export function addLookupOptions(command: Command): Command {
     .option('--domain <DOMAIN>', 'domain for skydns2 (default: skydns.local)')
 }
 
-/** Where the flags say to look. */
+/** Converts the flags to lookup options. */
 export function lookupOf({ layout, prefix, domain }: LookupFlags): LookOptions {
   return {
     ...(layout === undefined ? {} : { layout }),

@@ -1,7 +1,7 @@
 /**
- * `muster register`: announces a service of this machine, or a file of them, beside a command or alone.
+ * `muster register`: registers one service of this machine, or all services in a file, and optionally runs a command.
  *
- * Owns: its flags and what they describe. Leaves to others: the life of the agent (`agent-run.ts`), the announcing (`src/agents/register/`).
+ * This file has the flags. `agent-run.ts` runs the agent, and `src/agents/register/` writes the registrations.
  */
 
 import process from 'node:process'
@@ -18,8 +18,8 @@ import { connectionOf } from '../cli/connection.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
 import { print, printNames } from '../cli/output.ts'
-import { type AgentFlags, addAgentOptions, announcingOf } from './agent-flags.ts'
-import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
+import { type AgentFlags, addAgentOptions, announceSettingsOf } from './agent-flags.ts'
+import { runAgent, type ServiceSource, type ServiceSourceContext } from './agent-run.ts'
 import { addCheckOptions, type CheckFlags, checkOf } from './check-flags.ts'
 import { FileServices } from './file-services.ts'
 import { addInstanceOptions, type InstanceFlags, serviceOf } from './instance-flags.ts'
@@ -30,8 +30,8 @@ interface RegisterFlags extends AgentFlags, CheckFlags, InstanceFlags {
   readonly linger: number
 }
 
-/** A file of services says these for each service. */
-const OF_ONE_SERVICE = [
+/** Flags that describe a single service. With `--file`, the file sets these for each service. */
+const SINGLE_SERVICE_FLAGS = [
   'port',
   'host',
   'ip',
@@ -70,7 +70,6 @@ Examples:
   muster register --file services.yaml
   muster register web --port 8080 --layout registrator,skydns2 --domain cluster.local`
 
-/** Adds the command. */
 export function addRegister(program: Command): void {
   const command = program
     .command('register')
@@ -81,21 +80,21 @@ export function addRegister(program: Command): void {
     .option('--permanent', 'register without a TTL and exit; muster deregister removes it')
     .option('--file <FILE>', 'register the services in this file: YAML, TOML or JSON')
     .option('--linger <DURATION>', 'how long to wait between removing the address and stopping the command', spanMs, 0)
-  withArgumentRules(addAgentOptions(command), { takesDashes: false })
+  withArgumentRules(addAgentOptions(command), { allowsDashArguments: false })
     .addHelpText('after', HELP)
     .action(async (name: string | undefined, rest: readonly string[], _options: object, self: Command) => {
       const flags: RegisterFlags = self.optsWithGlobals()
       if (flags.file === undefined && (name === undefined || flags.port === undefined)) {
         self.error('error: expected a NAME with --port, or --file')
       }
-      const stray = OF_ONE_SERVICE.find((flag) => flags[flag] !== undefined)
-      if (flags.file !== undefined && stray !== undefined) {
-        const option = self.options.find((one) => one.attributeName() === stray)
+      const singleServiceFlag = SINGLE_SERVICE_FLAGS.find((flag) => flags[flag] !== undefined)
+      if (flags.file !== undefined && singleServiceFlag !== undefined) {
+        const option = self.options.find((one) => one.attributeName() === singleServiceFlag)
         self.error(`error: ${option?.long} does not apply to --file: set it in the file`)
       }
-      const exits = (['once', 'permanent'] as const).find((flag) => flags[flag] === true)
-      if (exits !== undefined && (rest.length > 0 || (flags.file !== undefined && name !== undefined)))
-        self.error(`error: --${exits} cannot run a COMMAND`)
+      const oneShotFlag = (['once', 'permanent'] as const).find((flag) => flags[flag] === true)
+      if (oneShotFlag !== undefined && (rest.length > 0 || (flags.file !== undefined && name !== undefined)))
+        self.error(`error: --${oneShotFlag} cannot run a COMMAND`)
       if (flags.permanent === true && (flags.ttl ?? flags.once) !== undefined)
         self.error('error: --permanent has no TTL: leave out --ttl and --once')
       process.exitCode = await withLog(flags, (log) => run(name ?? '', rest, flags, log))
@@ -103,7 +102,7 @@ export function addRegister(program: Command): void {
 }
 
 async function run(name: string, rest: readonly string[], flags: RegisterFlags, log: CommandLog): Promise<number> {
-  const settings = { ...announcingOf(flags), ...(flags.permanent === true && { ttl: 0 }) }
+  const settings = { ...announceSettingsOf(flags), ...(flags.permanent === true && { ttl: 0 }) }
   const { file } = flags
   const check = checkOf(flags)
   const command = file === undefined || name === '' ? rest : [name, ...rest]
@@ -111,7 +110,7 @@ async function run(name: string, rest: readonly string[], flags: RegisterFlags, 
     file === undefined
       ? Promise.resolve([resolveService(serviceOf(name, flags, check), settings.ttl, flags.hostname)])
       : readServices(file, settings.ttl, flags.hostname, flags)
-  // Mistakes are told before anything is started.
+  // Report configuration errors before anything is started.
   const services = await read()
   if (flags.dryRun === true) {
     printKeys(services, settings)
@@ -130,30 +129,30 @@ async function run(name: string, rest: readonly string[], flags: RegisterFlags, 
     flags,
     settings,
     connection: await connectionOf(flags),
-    feed: (parts) => fileFeed(parts, services, file === undefined ? undefined : read),
+    createSource: (context) => fileSource(context, services, file === undefined ? undefined : read),
     program,
-    // A command starts anew with its agent, and has to prove its health again.
+    // A command is restarted together with its agent, so it must pass its health check again.
     takesOver: program === undefined,
   })
 }
 
-/** @param read reads the file again; undefined: there is none. */
-function fileFeed(
-  { agent, log }: AgentParts,
+/** @param read Rereads the services file. Undefined if there is no file. */
+function fileSource(
+  { agent, log }: ServiceSourceContext,
   services: readonly Service[],
   read: (() => Promise<readonly Service[]>) | undefined,
-): Feed {
-  const listed = new FileServices(agent, log)
+): ServiceSource {
+  const fileServices = new FileServices(agent, log)
   return {
-    begin: async () => listed.replace(services),
-    reload: read === undefined ? undefined : () => void listed.reload(read),
+    start: async () => fileServices.replace(services),
+    reload: read === undefined ? undefined : () => void fileServices.reload(read),
     resync: () => {},
-    end: async () => listed.end(),
+    end: async () => fileServices.end(),
     release: async () => {},
   }
 }
 
-/** Prints path, value and TTL of every key, in the order of writing. */
+/** Prints the path, TTL and value of every key, in the order in which they would be written. */
 export function printKeys(services: readonly Service[], settings: AnnounceSettings): void {
   for (const { instance, exposedPort } of services) {
     for (const { path, value, kind } of keysOf(instance, settings.layouts, { ...settings, exposedPort })) {

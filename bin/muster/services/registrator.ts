@@ -1,8 +1,7 @@
 /**
- * `muster registrator`: announces the services of this machine's containers. Takes the old registrator's flags and URIs.
+ * `muster registrator`: registers the services of this machine's containers. It accepts the original registrator's flags and URIs.
  *
- * Owns: its flags and what follows from them. Leaves to others: following the containers (`src/agents/registrator/`), the life of the
- * agent (`agent-run.ts`).
+ * This file has the flags and the wiring. `src/agents/registrator/` follows the containers, and `agent-run.ts` runs the agent.
  */
 
 import { hostname } from 'node:os'
@@ -32,11 +31,11 @@ import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { parseSwitch } from '../../../src/server/config/switch.ts'
 import { connectionOf } from '../cli/connection.ts'
-import { say } from '../cli/exit.ts'
+import { printNotice } from '../cli/exit.ts'
 import { integer, spanMs, withUnit } from '../cli/go-values.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
-import { type AgentFlags, addAgentOptions, announcingOf, RESYNC_S_DEFAULT } from './agent-flags.ts'
-import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
+import { type AgentFlags, addAgentOptions, announceSettingsOf, RESYNC_S_DEFAULT } from './agent-flags.ts'
+import { runAgent, type ServiceSource, type ServiceSourceContext } from './agent-run.ts'
 import { type EngineFlags, engineOf } from './engine-flags.ts'
 import { FileServices } from './file-services.ts'
 import { printKeys } from './register.ts'
@@ -79,7 +78,6 @@ Examples:
   muster registrator -ip 10.0.0.5 -internal -ttl 60 -ttl-refresh 20 etcd://10.0.0.1:2379/services
   muster registrator --podman --endpoints https://10.0.0.1:2379 --cacert ca.pem`
 
-/** Adds the command. */
 export function addRegistrator(program: Command): void {
   const command = program
     .command('registrator')
@@ -96,10 +94,10 @@ export function addRegistrator(program: Command): void {
     .option(
       '--deregister <WHEN>',
       'when to remove a stopped container: always, or on-success, which keeps failed ones as critical',
-      whenOf,
+      parseDeregisterMode,
       'always',
     )
-    .option('--cleanup [BOOL]', 'remove stale entries of this host', switchOf, true)
+    .option('--cleanup [BOOL]', 'remove stale entries of this host', parseBooleanFlag, true)
     .option('--deregister-on-exit', 'remove all entries on exit instead of leaving them to their TTL')
     .option('--retry-attempts <N>', 'accepted without effect: it never stops trying')
     .option('--retry-interval <MS>', 'accepted without effect: pauses grow from 100 ms to 5 s')
@@ -108,13 +106,13 @@ export function addRegistrator(program: Command): void {
     .option(
       '--initial-status <STATUS>',
       'status while a HEALTHCHECK has no result, or a check cannot be run: passing or critical',
-      statusOf,
+      parseInitialStatus,
       'critical',
     )
     .option(
       '--env-attrs <VARIABLES>',
       'variables of containers to publish as attributes, as in SERVICE_REGION,SERVICE_VERSION; or all (default: none)',
-      variablesOf,
+      parseEnvAttrs,
     )
     .option('--check-default <CHECK>', 'check for services that have none: tcp, or /path')
     .option(
@@ -137,16 +135,16 @@ async function run(registryText: string | undefined, given: RegistratorFlags, lo
   const { notes: changed, ...times } = safeTtls(given, RESYNC_S_DEFAULT)
   const notes = [...changed]
   const flags = { ...given, ...times, deregisterOnExit: given.deregisterOnExit === true }
-  const settings = announcingOf(flags, placeOf(registry))
+  const settings = announceSettingsOf(flags, locationOf(registry))
   const engine = engineOf(flags)
   const rules = rulesOf(flags)
   if (rules.ip !== (flags.ip ?? ''))
     notes.push(`-ip ${flags.ip} has a port, but each service has its own port: using ${rules.ip}`)
-  // Mistakes are told before anything is started.
-  const read = (): Promise<readonly Service[]> => servicesIn(flags.file, rules, settings, flags)
+  // Report configuration errors before anything is started.
+  const read = (): Promise<readonly Service[]> => readFileServices(flags.file, rules, settings, flags)
   const services = await read()
   if (flags.dryRun === true) {
-    for (const note of notes) say(note)
+    for (const note of notes) printNotice(note)
     return await dryRun(engine, rules, services, settings)
   }
   return runAgent({
@@ -154,25 +152,25 @@ async function run(registryText: string | undefined, given: RegistratorFlags, lo
     flags,
     settings,
     connection: await connectionTo(registry, flags),
-    feed: (parts) => engineFeed(parts, { engine, rules, flags, settings, services, read, notes }),
+    createSource: (context) => engineSource(context, { engine, rules, flags, settings, services, read, notes }),
     takesOver: true,
   })
 }
 
-function placeOf(registry: RegistryUri | undefined): Parameters<typeof announcingOf>[1] {
+function locationOf(registry: RegistryUri | undefined): Parameters<typeof announceSettingsOf>[1] {
   if (registry === undefined) return {}
   return { layouts: [registry.layout], prefix: registry.prefix, domain: registry.domain }
 }
 
-/** The registry's servers count before variables, and explicit options before both. */
+/** Endpoint flags take precedence over the registry URI's servers, and those over environment variables. */
 async function connectionTo(registry: RegistryUri | undefined, flags: RegistratorFlags): Promise<ClientOptions> {
   const named = flags.endpoints ?? flags.endpoint ?? flags.peers
   if (registry === undefined || registry.endpoints.length === 0 || named !== undefined) return connectionOf(flags)
   return connectionOf({ ...flags, endpoints: registry.endpoints.join(',') })
 }
 
-/** Services that are described in a file, as this registrator's own. */
-async function servicesIn(
+/** Reads the services of `--file` and marks them as owned by this registrator. */
+async function readFileServices(
   file: string | undefined,
   { hostName, deregisterAfter }: ContainerRules,
   { ttl }: AnnounceSettings,
@@ -189,29 +187,33 @@ async function servicesIn(
   }))
 }
 
-interface EngineFeed {
+interface EngineSourceOptions {
   readonly engine: Engine
   readonly rules: ContainerRules
   readonly flags: RegistratorFlags
   readonly settings: AnnounceSettings
-  /** Those of the file. */
+  /** The services of `--file`. */
   readonly services: readonly Service[]
   /** Reads the file again. */
   readonly read: () => Promise<readonly Service[]>
-  /** What is taken otherwise than it was said. */
+  /** Warnings about flag values that were adjusted. */
   readonly notes: readonly string[]
 }
 
-function engineFeed({ agent, store, log, signal }: AgentParts, feed: EngineFeed): Feed {
-  const { engine, rules, flags, settings, services, read, notes } = feed
+function engineSource(
+  { agent, store, log, signal }: ServiceSourceContext,
+  options: EngineSourceOptions,
+): ServiceSource {
+  const { engine, rules, flags, settings, services, read, notes } = options
   for (const note of notes) log.warn({}, note)
   const { hostName } = rules
   const { prefix, ttl, resyncMs } = settings
   const hostLock = new HostLock({ store, prefix, hostName, ttl, log })
-  const listed = new FileServices(agent, log)
+  const fileServices = new FileServices(agent, log)
   let hasCleaned = false
-  const clean = async (): Promise<void> => {
-    // At the root that reads the whole store. Whatever this agent writes has a TTL.
+  const removeStaleEntries = async (): Promise<void> => {
+    // With the root as prefix, a cleanup reads the whole store, so do it only once. That is enough, because every key that this agent
+    // writes has a TTL.
     if (hasCleaned && prefix === '/') return
     try {
       if (!(await hostLock.isOurs(signal))) return
@@ -224,29 +226,29 @@ function engineFeed({ agent, store, log, signal }: AgentParts, feed: EngineFeed)
   }
   const follower = new ContainerWatcher({
     ...{ engine, agent, rules, ttl, deregister: flags.deregister, relistMs: resyncMs, log },
-    onListed: flags.cleanup ? clean : async () => {},
+    onListed: flags.cleanup ? removeStaleEntries : async () => {},
   })
-  /** Before the name is ours nothing may be announced; a file that changes meanwhile is read again then. */
+  /** Nothing may be registered before the host lock is held. A reload that is requested meanwhile runs afterwards. */
   let state: 'waiting' | 'changed' | 'begun' = 'waiting'
   const reload = (): void => {
-    if (state === 'begun') void listed.reload(read)
+    if (state === 'begun') void fileServices.reload(read)
     else state = 'changed'
   }
   return {
-    begin: async () => {
+    start: async () => {
       await hostLock.claim(signal)
-      listed.replace(services)
-      if (state === 'changed') await listed.reload(read)
+      fileServices.replace(services)
+      if (state === 'changed') await fileServices.reload(read)
       state = 'begun'
       await follower.start()
     },
     reload: flags.file === undefined ? undefined : reload,
     resync: () => follower.relist(),
     end: async () => {
-      listed.end()
+      fileServices.end()
       await follower.close()
     },
-    // Not before all is removed: a successor writes the same values, which would be taken for ours and removed.
+    // Release the lock only after all keys are removed. A successor writes the same values, which would be mistaken for ours and removed.
     release: () => hostLock.close(),
   }
 }
@@ -257,7 +259,7 @@ function rulesOf(flags: RegistratorFlags): ContainerRules {
   }
   return {
     hostName: flags.hostname ?? hostname(),
-    // Each service has a port of its own.
+    // Drop any port from `--ip`, because each service has its own.
     ip: parseAddress(flags.ip ?? '')?.host ?? flags.ip ?? '',
     ownAddress: ownAddress(flags),
     ownAddress6: ownAddress6(flags),
@@ -281,42 +283,42 @@ async function dryRun(
 ): Promise<number> {
   const { signal } = new AbortController()
   const note = ({ container, err }: { container?: string; err?: Error }, message: string): void =>
-    say([container, message, err?.message].filter(Boolean).join(': '))
-  const look = { rules, ttl: settings.ttl, log: { ...SILENT, info: note, warn: note } }
+    printNotice([container, message, err?.message].filter(Boolean).join(': '))
+  const inspectOptions = { rules, ttl: settings.ttl, log: { ...SILENT, info: note, warn: note } }
   printKeys(services, settings)
-  const { containers, itemError: nonsense } = await engine.list(signal)
-  const missing = nonsense === undefined ? [] : [`some of the list: ${nonsense.message}`]
-  for (const [id, runs] of containers) {
+  const { containers, itemError } = await engine.list(signal)
+  const missing = itemError === undefined ? [] : [`some of the list: ${itemError.message}`]
+  for (const [id, isRunning] of containers) {
     try {
-      const looked = runs ? await inspectContainer(engine, id, look, signal) : undefined
-      printKeys(looked?.services ?? [], settings)
+      const inspected = isRunning ? await inspectContainer(engine, id, inspectOptions, signal) : undefined
+      printKeys(inspected?.services ?? [], settings)
     } catch (error) {
       if (!(error instanceof RegisterError && error.cause instanceof InvalidResponseError)) throw error
       missing.push(`container ${id}: ${error.cause.message}`)
     }
   }
-  for (const what of missing) say(`left out: ${what}`)
+  for (const what of missing) printNotice(`left out: ${what}`)
   return missing.length === 0 ? 0 : 1
 }
 
-function whenOf(text: string): 'always' | 'on-success' {
+function parseDeregisterMode(text: string): 'always' | 'on-success' {
   if (text === 'always' || text === 'on-success') return text
   throw new InvalidArgumentError('Expected always or on-success.')
 }
 
-function statusOf(text: string): 'passing' | 'critical' {
+function parseInitialStatus(text: string): 'passing' | 'critical' {
   if (text === 'passing' || text === 'critical') return text
   throw new InvalidArgumentError('Expected passing or critical.')
 }
 
-function variablesOf(text: string): readonly string[] | 'all' {
+function parseEnvAttrs(text: string): readonly string[] | 'all' {
   if (text === 'all') return text
   const names = text.split(',').map((name) => name.trim())
   if (names.every((name) => /^SERVICE_[^=]+$/.test(name))) return names
   throw new InvalidArgumentError('Expected all, or names that begin with SERVICE_, separated by commas.')
 }
 
-function switchOf(text: string): boolean {
+function parseBooleanFlag(text: string): boolean {
   const on = parseSwitch(text)
   if (on === undefined) throw new InvalidArgumentError('Expected true or false.')
   return on

@@ -1,7 +1,8 @@
 /**
  * `muster export`: writes the keys of a cluster as JSON lines.
  *
- * Owns: its flags, the file that is there only when it is complete, exit status. Leaves to others: the work (`src/agents/transfer/`).
+ * This file has the flags and exit status, and makes sure that the output file appears only when it is complete. The export itself is in
+ * `src/agents/transfer/`.
  */
 
 import { createWriteStream } from 'node:fs'
@@ -26,11 +27,11 @@ import { commitCopy, formerCopyText } from '../../../src/disk/backup/former-copy
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { DraftFile } from '../../../src/platform/replace-file.ts'
 import { type ConnectionFlags, connectionOf, keyPath, wholeSeconds } from '../cli/connection.ts'
-import { EXIT, fail, interruptible } from '../cli/exit.ts'
+import { EXIT, handleTransferSignals, reportTransferFailure } from '../cli/exit.ts'
 import { write } from '../cli/output.ts'
-import { group, ProgressDisplay } from '../cli/progress.ts'
+import { formatCount, ProgressDisplay } from '../cli/progress.ts'
 import { sourceProtection } from './protection.ts'
-import type { Source } from './source.ts'
+import type { ExportSource } from './source.ts'
 
 interface ExportFlags {
   readonly fromDataDir?: string
@@ -65,7 +66,6 @@ Examples:
 
 Exit status: 0 done; 1 failed (a server is unreachable, a file is damaged); 2 usage error; 130 interrupted.`
 
-/** Adds the command. */
 export function addExport(program: Command): void {
   const command = program
     .command('export')
@@ -112,51 +112,56 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
   const output = flags.output === undefined || isStandardOutput(flags.output) ? undefined : flags.output
   const counts = newCounts()
   const display = new ProgressDisplay(counts, flags.json === true)
-  const { signal, end } = interruptible(display, undefined, false)
+  const { signal, end } = handleTransferSignals(display, undefined, false)
   let client: MusterClient | undefined
-  // The disk may say no at any time; nobody would listen between two waits.
-  const disk = new AbortController()
+  // Aborts on a write error, which the output stream can emit at any time, even while no write is being awaited.
+  const writeFailure = new AbortController()
   try {
-    // It may ask for a password, and end there: nothing is made before.
+    // Connect before creating any file, because the process may exit at the password prompt.
     const isLive = flags.fromDataDir === undefined && flags.fromSnapshot === undefined
-    // `--local` means the member that was named, and no other.
+    // `--local` uses only the given member, so do not discover the others.
     const options = isLive
       ? await connectionOf(flags.local === true ? { ...connection, sync: false } : connection)
       : undefined
     client = options && new MusterClient(options)
-    // A rename would put a file in the place of a pipe or a device.
+    // Write to a pipe or a device directly, because renaming a draft would replace it with a regular file.
     await using draft = output === undefined || isStream(output) ? undefined : await DraftFile.open(output)
     const out =
       output === undefined
         ? standardOutput()
         : createWriteStream(output, draft && { fd: draft.file.fd, autoClose: false })
-    if (output !== undefined) out.on('error', (error) => disk.abort(error))
-    const both = AbortSignal.any([signal, disk.signal])
+    if (output !== undefined) out.on('error', (error) => writeFailure.abort(error))
+    const combinedSignal = AbortSignal.any([signal, writeFailure.signal])
     const source =
       client === undefined || options === undefined
-        ? await fileOf(flags, display)
-        : await clusterOf(client, options, flags, display, both)
+        ? await openFileSource(flags, display)
+        : await openClusterSource(client, options, flags, display, combinedSignal)
     const { nodes, digest, header } = await exportTree({
       ...source,
       prefix,
       out,
       report: display,
       counts,
-      signal: both,
+      signal: combinedSignal,
     })
     if (output !== undefined) {
       out.end()
       await finished(out)
       const former = draft && (await commitCopy(draft, (path) => reasonNotToOverwrite(path, header)))
-      if (former !== undefined) display.say(formerCopyText(former))
+      if (former !== undefined) display.printMessage(formerCopyText(former))
       display.result({ nodes, digest, index: header.index }, [
-        `${output}: ${group(nodes)} nodes at index ${header.index}`,
+        `${output}: ${formatCount(nodes)} nodes at index ${header.index}`,
       ])
     }
-    if (source.auth) display.say('users and roles are not in an export; muster snapshot save takes everything')
+    if (source.auth) display.printMessage('users and roles are not in an export; muster snapshot save takes everything')
     return EXIT.done
   } catch (error) {
-    return fail(display, disk.signal.aborted ? disk.signal.reason : error, signal, 'No complete export was written.')
+    return reportTransferFailure(
+      display,
+      writeFailure.signal.aborted ? writeFailure.signal.reason : error,
+      signal,
+      'No complete export was written.',
+    )
   } finally {
     end()
     display.end()
@@ -164,7 +169,7 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
   }
 }
 
-/** A pipe gets the stream itself, for its backpressure. */
+/** Escapes the output on a terminal. For a pipe it returns `process.stdout` itself, so that backpressure works. */
 function standardOutput(): Writable {
   if (!process.stdout.isTTY) return process.stdout
   return new Writable({
@@ -176,46 +181,53 @@ function standardOutput(): Writable {
   })
 }
 
-async function clusterOf(
+async function openClusterSource(
   client: MusterClient,
   options: ClientOptions,
   flags: ExportFlags,
   display: ProgressDisplay,
   signal: AbortSignal,
-): Promise<Source> {
+): Promise<ExportSource> {
   const { prefix, local = false } = flags
   const hidden = await listsHidden(client, { signal })
   const retry = new Retrier('source', (flags.patience ?? flags.retryTimeout) * 1000, signal, (error) =>
     display.note('waiting', error.message),
   )
-  const described = await retry.run(async () => {
+  const metadata = await retry.run(async () => {
     const call = { signal, endpoint: local ? undefined : (await readBarrier(client, signal)).endpoint }
-    return { ...(await sourceProtection(client, options, call)), founding: await foundingOf(client, call) }
+    return { ...(await sourceProtection(client, options, call)), founding: await fetchIncarnation(client, call) }
   })
   const reader = local ? client : new QuorumReader(client)
-  // The role for backups may list everything, but read no single key.
+  // The backup role may list the whole tree, but may not read a single key.
   await retry.run(() => requirePathExists(reader, prefix, { signal }, hidden))
-  const places = new HiddenPaths([...WELL_KNOWN_HIDDEN, ...(flags.hidden ?? [])], prefix)
-  if (!hidden) await searchHidden({ source: client, path: prefix, retry, hidden: places, report: display, signal })
+  const hiddenPaths = new HiddenPaths([...WELL_KNOWN_HIDDEN, ...(flags.hidden ?? [])], prefix)
+  if (!hidden) await searchHidden({ source: client, path: prefix, retry, hidden: hiddenPaths, report: display, signal })
   const paths = new PathMap(prefix, prefix)
-  const source = new LiveTree({ client: reader, paths, side: 'source', listsHidden: hidden, hidden: places, retry })
-  return { source, hidden, ...described }
+  const source = new LiveTree({
+    client: reader,
+    paths,
+    side: 'source',
+    listsHidden: hidden,
+    hidden: hiddenPaths,
+    retry,
+  })
+  return { source, hidden, ...metadata }
 }
 
-/** Undefined: the server has none, or does not tell this user. */
-async function foundingOf(client: MusterClient, call: CallOptions): Promise<string | undefined> {
+/** Returns the cluster's incarnation id. Undefined if the server has none, or does not show it to this user. */
+async function fetchIncarnation(client: MusterClient, call: CallOptions): Promise<string | undefined> {
   const { status, text, endpoint } = await client.request('GET', '/muster/v1/status', call)
   if (status !== 200) return undefined
   const { founding, clusterId } = parseStatus(JSON.parse(text), endpoint)
-  // As in a snapshot: a cluster that is older than such ids differs from any that is founded after it.
+  // As in a snapshot, a cluster that predates incarnation ids uses its cluster id, which differs from any later incarnation id.
   return founding || clusterId
 }
 
-/** Few ever read one, so what reads it is loaded then. */
-async function fileOf(
+/** Opens a snapshot or an etcd data directory. The readers are imported lazily, because they are rarely needed. */
+async function openFileSource(
   { fromDataDir = '', fromSnapshot, prefix, walDir }: ExportFlags,
   display: ProgressDisplay,
-): Promise<Source> {
+): Promise<ExportSource> {
   if (fromSnapshot !== undefined) {
     const { openSnapshotTree } = await import('./snapshot-tree.ts')
     return openSnapshotTree(fromSnapshot, prefix)

@@ -1,7 +1,7 @@
 /**
- * `muster import`: brings keys into a cluster, from a live one or from a file.
+ * `muster import`: copies keys into a cluster from a running cluster or from a file.
  *
- * Owns: its flags, signals, exit status and the wording of the outcome. Leaves to others: the work (`src/agents/transfer/`).
+ * This file has the flags, signals, exit status and result text. The import itself is in `src/agents/transfer/`.
  */
 
 import { createReadStream, createWriteStream } from 'node:fs'
@@ -25,27 +25,27 @@ import { Retrier } from '../../../src/agents/transfer/retry.ts'
 import { PathMap } from '../../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import {
-  addOtherOptions,
+  addSourceOptions,
   type ConnectionFlags,
   connectionOf,
   keyPath,
-  type OtherClusterFlags,
-  otherConnectionOf,
+  type SourceClusterFlags,
+  sourceConnectionOf,
   wholeNumber,
   wholeSeconds,
 } from '../cli/connection.ts'
-import { EXIT, EXIT_HELP, fail, interruptible } from '../cli/exit.ts'
-import { noteConnection } from '../cli/hints.ts'
-import { group, ProgressDisplay } from '../cli/progress.ts'
+import { EXIT, EXIT_HELP, handleTransferSignals, reportTransferFailure } from '../cli/exit.ts'
+import { setHintContext } from '../cli/hints.ts'
+import { formatCount, ProgressDisplay } from '../cli/progress.ts'
 import { liveProtection, sourceProtection } from './protection.ts'
 import { isSnapshotFile, openSnapshotTree } from './snapshot-tree.ts'
 
-/** Names shown of what differs or was refused. */
+/** How many differing or refused keys are listed. */
 const NAMES_SHOWN = 10
-/** Keys may be 4,096 bytes long: longer ones are cut in the middle. `--json` shows all of them. Characters. */
+/** Keys may be 4,096 bytes long, so names longer than this are truncated in the middle. `--json` shows them in full. */
 const NAME_CHARS_SHOWN = 160
 
-interface ImportFlags extends ConnectionFlags, OtherClusterFlags {
+interface ImportFlags extends ConnectionFlags, SourceClusterFlags {
   readonly from?: string
   readonly fromDataDir?: string
   readonly walDir?: string
@@ -95,7 +95,6 @@ Examples:
   ssh old muster export | muster import -
 ${EXIT_HELP}`
 
-/** Adds the command. */
 export function addImport(program: Command): void {
   const command = program
     .command('import')
@@ -120,7 +119,7 @@ export function addImport(program: Command): void {
     )
     .option('--quiet-for <SECONDS>', 'how long the source must be idle for --cut-over', wholeSeconds(0, 86_400), 2)
     .option('--json', 'print progress and result as JSON lines')
-  addOtherOptions(command)
+  addSourceOptions(command)
     .addHelpText('after', HELP)
     .action(async (file: string | undefined) => {
       const flags: ImportFlags = command.optsWithGlobals()
@@ -141,11 +140,11 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
   const counts = newCounts()
   const display = new ProgressDisplay(counts, flags.json === true)
   const cutOver = new CutOver(flags.once === true ? 'now' : flags.cutOver === true ? 'quiet' : 'follow')
-  const { signal, end } = interruptible(display, cutOver, flags.from !== undefined)
+  const { signal, end } = handleTransferSignals(display, cutOver, flags.from !== undefined)
   const clients: MusterClient[] = []
   try {
     const { from, to } = flags
-    noteConnection({ hasSource: from !== undefined })
+    setHintContext({ hasSource: from !== undefined })
     const targetOptions = await connectionOf(to === undefined ? flags : { ...flags, endpoints: to })
     const target = new MusterClient(targetOptions)
     clients.push(target)
@@ -155,13 +154,15 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
       targetListsHidden,
       mirror: flags.delete === true,
       concurrency: flags.concurrency,
-      patienceMs: (flags.patience ?? flags.retryTimeout) * 1000,
+      retryTimeoutMs: (flags.patience ?? flags.retryTimeout) * 1000,
       report: display,
       counts,
       signal,
     }
     const retry = (side: 'source' | 'target'): Retrier =>
-      new Retrier(side, common.patienceMs, signal, (error) => display.note('waiting', `the ${side}: ${error.message}`))
+      new Retrier(side, common.retryTimeoutMs, signal, (error) =>
+        display.note('waiting', `the ${side}: ${error.message}`),
+      )
     const checkProtection = async (source: GuestRead, paths: PathMap): Promise<void> => {
       if (flags.allowPublic === true || source?.includes('*') === true) return
       const { guestRead } = await retry('target').run(async () => {
@@ -172,17 +173,17 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
     }
     if (from === undefined) {
       const onChecked = (nodes: number, { guestRead }: ExportHeader, paths: PathMap): Promise<void> => {
-        display.expect(nodes)
+        display.setTotal(nodes)
         return checkProtection(guestRead, paths)
       }
       const { prefix, toPrefix } = flags
-      const importFrom = async (whole: string | undefined): Promise<number> =>
-        withFile(await sourceOf(whole, flags, display, signal), async (path) =>
-          conclude(display, await importFile({ ...common, file: path, prefix, toPrefix, onChecked })),
+      const importFrom = async (inputPath: string | undefined): Promise<number> =>
+        withFile(await sourceOf(inputPath, flags, display, signal), async (path) =>
+          reportResult(display, await importFile({ ...common, file: path, prefix, toPrefix, onChecked })),
         )
-      return await (file === undefined ? importFrom(file) : withFile(await spooled(file), importFrom))
+      return await (file === undefined ? importFrom(file) : withFile(await spoolIfPipe(file), importFrom))
     }
-    const sourceOptions = await otherConnectionOf(flags, from)
+    const sourceOptions = await sourceConnectionOf(flags, from)
     const source = new MusterClient(sourceOptions)
     clients.push(source)
     const sourceListsHidden = await listsHidden(source, { signal })
@@ -203,9 +204,9 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
       quietMs: flags.quietFor * 1000,
       cutOver,
     })
-    return conclude(display, await live.run())
+    return reportResult(display, await live.run())
   } catch (error) {
-    return fail(display, error, signal, leftBehind(counts))
+    return reportTransferFailure(display, error, signal, describePartialImport(counts))
   } finally {
     end()
     display.end()
@@ -213,20 +214,20 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
   }
 }
 
-/** What a run that failed has changed, and what can be done. */
-export function leftBehind({ written, removed, events, advanced }: TransferCounts): string {
-  const again = 'Run the same command again to go on.'
-  if (written + removed + events > 0) return `What was copied stays. ${again}`
+/** Describes what a failed import has changed, and how to continue. */
+export function describePartialImport({ written, removed, events, advanced }: TransferCounts): string {
+  const retryAdvice = 'Run the same command again to go on.'
+  if (written + removed + events > 0) return `What was copied stays. ${retryAdvice}`
   return advanced > 0
-    ? `No key was written, but the target's index was taken further. ${again}`
+    ? `No key was written, but the target's index was taken further. ${retryAdvice}`
     : 'Nothing was written.'
 }
 
-/** A file, or what writes one. */
+/** A file path, or a function that writes the file's contents. */
 type FileSource = string | ((out: Writable) => Promise<void>)
 
-/** A pipe can be read only once, and what it holds has to be read more often. */
-async function spooled(file: string): Promise<FileSource> {
+/** Copies a pipe to a temporary file, because a pipe can be read only once and the import reads its input several times. */
+async function spoolIfPipe(file: string): Promise<FileSource> {
   if (file === '-' || file === '/dev/stdin') return (out) => pipeline(process.stdin, out)
   const found = await stat(file).catch(() => undefined)
   return found?.isFIFO() === true ? (out) => pipeline(createReadStream(file), out) : file
@@ -252,7 +253,9 @@ async function sourceOf(
   }
 }
 
-/** What is no file yet becomes one first: nothing is written before its end has been seen. */
+/**
+ * Calls `use` with a file path. Streamed input is first saved to a temporary file, so that no key is written before the input is complete.
+ */
 async function withFile(source: FileSource, use: (path: string) => Promise<number>): Promise<number> {
   if (typeof source === 'string') return use(source)
   const folder = await mkdtemp(join(tmpdir(), 'muster-import-'))
@@ -265,38 +268,41 @@ async function withFile(source: FileSource, use: (path: string) => Promise<numbe
   }
 }
 
-/** A name or a reason as a line may show it. */
-function brief(text: string): string {
+/** Shortens a key or a reason to fit on a line. */
+function truncateMiddle(text: string): string {
   const half = NAME_CHARS_SHOWN / 2
   return text.length <= NAME_CHARS_SHOWN ? text : `${text.slice(0, half)}…${text.slice(-half)}`
 }
 
-/** Prints the outcome; the exit status. */
-function conclude(display: ProgressDisplay, { verdict, index, refused, refusedCount }: ImportResult): number {
+/** Prints the result and returns the exit status. */
+function reportResult(display: ProgressDisplay, { verdict, index, refused, refusedCount }: ImportResult): number {
   const { equal, sourceNodes, targetNodes, sourceDigest, targetDigest, differences, differenceCount, extras } = verdict
   const lines: string[] = []
   if (refusedCount > 0) {
-    lines.push(`refused by the target: ${group(refusedCount)}`)
-    for (const { path, reason } of refused.slice(0, NAMES_SHOWN)) lines.push(`  ${brief(path)}: ${brief(reason)}`)
+    lines.push(`refused by the target: ${formatCount(refusedCount)}`)
+    for (const { path, reason } of refused.slice(0, NAMES_SHOWN))
+      lines.push(`  ${truncateMiddle(path)}: ${truncateMiddle(reason)}`)
   }
   if (!equal) {
-    lines.push(`the trees differ in ${group(differenceCount)} nodes`)
-    for (const { path, kind } of differences.slice(0, NAMES_SHOWN)) lines.push(`  ${kind}: ${brief(path)}`)
-    if (differenceCount > NAMES_SHOWN) lines.push(`  and ${group(differenceCount - NAMES_SHOWN)} more`)
+    lines.push(`the trees differ in ${formatCount(differenceCount)} nodes`)
+    for (const { path, kind } of differences.slice(0, NAMES_SHOWN)) lines.push(`  ${kind}: ${truncateMiddle(path)}`)
+    if (differenceCount > NAMES_SHOWN) lines.push(`  and ${formatCount(differenceCount - NAMES_SHOWN)} more`)
   }
   if (verdict.settled > 0)
-    lines.push(`${group(verdict.settled)} nodes were changing; compared by themselves they are equal`)
+    lines.push(`${formatCount(verdict.settled)} nodes were changing; compared by themselves they are equal`)
   if (extras > 0) {
-    lines.push(`${group(extras)} nodes are only at the target and were left as they are (--delete removes them)`)
-    lines.push(`  for example ${verdict.extraPaths.map(brief).join(', ')}`)
+    lines.push(`${formatCount(extras)} nodes are only at the target and were left as they are (--delete removes them)`)
+    lines.push(`  for example ${verdict.extraPaths.map(truncateMiddle).join(', ')}`)
   }
-  lines.push(`source: ${group(sourceNodes)} nodes, digest ${sourceDigest}`)
-  lines.push(`target: ${group(targetNodes)} nodes, digest ${targetDigest}`)
+  lines.push(`source: ${formatCount(sourceNodes)} nodes, digest ${sourceDigest}`)
+  lines.push(`target: ${formatCount(targetNodes)} nodes, digest ${targetDigest}`)
   if (index.target < index.inOrder) {
-    lines.push(`keys that POST named go up to ${group(index.inOrder)}; the target is at index ${group(index.target)}:`)
+    lines.push(
+      `keys that POST named go up to ${formatCount(index.inOrder)}; the target is at index ${formatCount(index.target)}:`,
+    )
     lines.push('  its next ones sort before them, and fail when they reach them. See docs/copying.md')
   } else if (index.target < index.source) {
-    lines.push(`the target is at index ${group(index.target)}, the source at ${group(index.source)}:`)
+    lines.push(`the target is at index ${formatCount(index.target)}, the source at ${formatCount(index.source)}:`)
     lines.push('  watchers that come along and wait for an index of the source would wait long. See docs/copying.md')
   }
   if (equal) lines.push('equal')

@@ -1,4 +1,7 @@
-/** How a source or a target protects its keys. A copy of keys leaves users and roles behind, so it has to know. */
+/**
+ * Finds out which keys of a source or target can be read without logging in. Users and roles are not copied, so a transfer could otherwise
+ * expose protected keys.
+ */
 import { ALL_KEYS, type GuestRead } from '../../../src/agents/transfer/exposure.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
@@ -12,14 +15,14 @@ export interface Protection {
   readonly guestRead: GuestRead
 }
 
-/** @param guestRole Its JSON, as the API and the stores have it. Undefined: there is no such role. */
+/** @param guestRole The JSON of the guest role, as the API and the stores have it. Undefined if there is no such role. */
 export function protectionOf(auth: boolean, guestRole: string | undefined): Protection {
   if (!auth) return { auth, guestRead: ALL_KEYS }
   const role: { permissions?: { kv?: { read?: readonly string[] | null } } } = JSON.parse(guestRole ?? '{}')
   return { auth, guestRead: role.permissions?.kv?.read ?? [] }
 }
 
-/** Whatever a client without a login or a certificate gets from a source is public. @throws ClientError */
+/** If the client has neither a login nor a certificate, everything that it can read from the source counts as public. @throws ClientError */
 export async function sourceProtection(
   client: MusterClient,
   options: ClientOptions,
@@ -31,7 +34,7 @@ export async function sourceProtection(
     : protection
 }
 
-/** @param options Those of `client`. @throws ClientError */
+/** @param options The options that `client` was created with. @throws ClientError */
 export async function liveProtection(
   client: MusterClient,
   options: ClientOptions,
@@ -47,7 +50,7 @@ export async function liveProtection(
   return role.status === 200 ? protectionOf(auth, role.text) : { auth, guestRead: undefined }
 }
 
-/** Connects once more, without the client's certificate. */
+/** Tests for required client certificates by connecting again without one. */
 async function requiresCertificate(
   endpoint: string,
   { tls }: ClientOptions,
@@ -55,9 +58,9 @@ async function requiresCertificate(
 ): Promise<boolean> {
   if (tls?.cert === undefined) return false
   const { cert: _cert, key: _key, certFile: _certFile, keyFile: _keyFile, ...trust } = tls
-  await using guest = new MusterClient({ endpoints: [endpoint], tls: trust, syncMs: 0 })
+  await using anonymous = new MusterClient({ endpoints: [endpoint], tls: trust, syncMs: 0 })
   try {
-    await guest.request('GET', '/version', { signal, attemptsMax: 1 })
+    await anonymous.request('GET', '/version', { signal, attemptsMax: 1 })
     return false
   } catch (error) {
     if (error instanceof ClientError && certificateAlertOf(error.cause) !== undefined) return true

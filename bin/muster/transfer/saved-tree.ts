@@ -1,13 +1,13 @@
 /** Keys that were read from a snapshot or from etcd's data directory, as a tree that can be exported or imported. */
 import { PathMap, type ReadableTree, type TreeNode } from '../../../src/agents/transfer/tree.ts'
 
-/** Nodes handed on at once. */
+/** The number of nodes in one batch. */
 const BATCH_NODES = 500
 
 export interface SavedKeys {
   readonly index: number
   readonly clusterId: string
-  /** The store's clock when they were saved. The time since then does not count against a TTL. */
+  /** The store's clock when the keys were saved. The time since then does not count against a TTL. */
   readonly clockMs: number
   keys(): Iterable<{
     readonly key: string

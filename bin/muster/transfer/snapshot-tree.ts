@@ -1,7 +1,6 @@
 /**
- * The keys of a snapshot, as a tree that can be exported or imported: how a part of it comes back into a cluster that runs.
- *
- * Owns: telling whether a file is one. Leaves to others: the file (`src/disk/backup/`).
+ * Opens a snapshot as a key tree that can be exported or imported. This allows restoring part of a snapshot into a running cluster.
+ * `src/disk/backup/` reads the file.
  */
 
 import { open } from 'node:fs/promises'
@@ -11,16 +10,16 @@ import { isSnapshot } from '../../../src/disk/backup/format.ts'
 import { LAST_SNAPSHOT_KEY } from '../../../src/disk/backup/last-snapshot.ts'
 import { protectionOf } from './protection.ts'
 import { savedTree } from './saved-tree.ts'
-import type { Source } from './source.ts'
+import type { ExportSource } from './source.ts'
 
-/** More than a snapshot needs to be known. */
-const BEGINNING_BYTES = 64
+/** Enough leading bytes to recognize a snapshot. */
+const SIGNATURE_BYTES_MAX = 64
 
-/** Whether the regular file `path` is a snapshot. False where it cannot be read: whoever reads it next says why. */
+/** Whether the regular file `path` is a snapshot. Returns false if it cannot be read, and leaves it to the next read to report the error. */
 export async function isSnapshotFile(path: string): Promise<boolean> {
   const file = await open(path, 'r').catch(() => undefined)
   try {
-    const beginning = await file?.read(Buffer.alloc(BEGINNING_BYTES), 0, BEGINNING_BYTES, 0)
+    const beginning = await file?.read(Buffer.alloc(SIGNATURE_BYTES_MAX), 0, SIGNATURE_BYTES_MAX, 0)
     return beginning !== undefined && isSnapshot(beginning.buffer)
   } catch {
     return false
@@ -29,8 +28,8 @@ export async function isSnapshotFile(path: string): Promise<boolean> {
   }
 }
 
-/** What a snapshot holds at and below `prefix`. @throws BackupError; TransferError where there is nothing. */
-export async function openSnapshotTree(file: string, prefix: string): Promise<Source> {
+/** Opens the keys of a snapshot at and below `prefix`. @throws BackupError, or TransferError if there is nothing at `prefix`. */
+export async function openSnapshotTree(file: string, prefix: string): Promise<ExportSource> {
   const contents = await readContents(file)
   const { tree, auth } = contents.store
   if (tree.find(prefix) === undefined)

@@ -1,10 +1,13 @@
-/** What an export needs to know of its source, which is a cluster, a snapshot or the data directory of an etcd. */
+/**
+ * The source of an export: a cluster, a snapshot or an etcd data directory. `founding` is the incarnation id of the cluster, if it is
+ * known.
+ */
 import type { ReadableTree } from '../../../src/agents/transfer/tree.ts'
 import type { Protection } from './protection.ts'
 
-export interface Source extends Protection {
+export interface ExportSource extends Protection {
   readonly source: ReadableTree
-  /** Whether it shows all hidden keys. */
+  /** Whether the source lists all hidden keys. */
   readonly hidden: boolean
   readonly founding?: string | undefined
 }

@@ -1,10 +1,10 @@
-/** `/muster/v1/tokens`, `/access` and `/purge` for the commands, and how a change of access is shown. */
+/** Calls `/muster/v1/tokens`, `/access` and `/purge` for the CLI, and formats changes to users and roles. */
 import type { AccessChangeJson, AccessJson } from '../../../src/api.ts'
 import type { ClusterClient, RawAnswer } from '../../../src/client/cluster-client.ts'
 import { errorOf } from '../../../src/client/transport/failures.ts'
 import { printable } from '../../../src/platform/printable.ts'
 
-export interface AccessAnswer {
+export interface AccessResponse {
   readonly index: number
   readonly changes: readonly AccessChangeJson[]
 }
@@ -15,36 +15,36 @@ export interface AccessRequest extends AccessJson {
   readonly prevIndex?: number
 }
 
-export interface RoleAnswer {
+export interface RoleResponse {
   readonly role: string
   readonly permissions: { readonly kv: Readonly<Record<'read' | 'write', readonly string[] | null>> }
 }
 
 const SIGNS = { added: '+', changed: '~', removed: '-' } as const
 
-/** @param path Absolute, or below `/muster/v1/`. @throws ApiError; RangeError for a server that lacks the path. */
-export async function ask<T>(
+/** @param path Absolute, or relative to `/muster/v1/`. @throws ApiError, or RangeError if the server has no such route. */
+export async function requestJson<T>(
   client: ClusterClient,
   method: 'GET' | 'POST' | 'DELETE',
   path: string,
   body?: object,
 ): Promise<T> {
-  return bodyOf(
+  return parseResponse(
     await client.request(method, path.startsWith('/') ? path : `/muster/v1/${path}`, body && { body }),
     method,
   )
 }
 
-/** @throws as `ask`. */
-export function bodyOf<T>({ status, text, endpoint, denial }: RawAnswer, method: string): T {
+/** @throws the same errors as `requestJson`. */
+export function parseResponse<T>({ status, text, endpoint, denial }: RawAnswer, method: string): T {
   if (status < 300) return JSON.parse(text || '{}') as T
   if (status === 404 && !text.startsWith('{'))
     throw new RangeError(`${endpoint} cannot do this: it is no member of muster, or a proxy lets only /v2 through`)
   throw errorOf({ status, text, denial, index: 0, reads: method === 'GET', earlier: undefined })
 }
 
-export function askForAccess(client: ClusterClient, request: AccessRequest): Promise<AccessAnswer> {
-  return ask(client, 'POST', 'access', request)
+export function postAccess(client: ClusterClient, request: AccessRequest): Promise<AccessResponse> {
+  return requestJson(client, 'POST', 'access', request)
 }
 
 export function changeLines(changes: readonly AccessChangeJson[]): readonly string[] {

@@ -1,20 +1,23 @@
 /**
- * An access file: services, roles and users in YAML or JSON.
+ * Parses an access file, which lists services, roles and users in YAML or JSON, and defines the permissions of a service.
  *
- * Owns: the format, and what a service may do. A message names places and never values, since somebody may have put a secret there.
+ * Error messages name the location of a problem but never quote a value, because the value may be a misplaced secret.
  */
 
 import * as v from 'valibot'
 import type { AccessJson } from '../../../src/api.ts'
 import { parseWith } from '../../../src/platform/schema.ts'
 import { permissionPatterns } from '../../../src/rollout/records.ts'
-import { converted, fields, named, readTextYaml } from '../cli/yaml-schema.ts'
+import { convertWith, nameMap, objectOf, readTextYaml } from '../cli/yaml-schema.ts'
 import { serviceUser } from '../config/group-name.ts'
 
 const SERVICE_NAME = /^(?=.{1,100}$)[A-Za-z0-9][\w.-]*(\/[A-Za-z0-9][\w.-]*)*$/
 const SECRET = /passw|token|secret/i
 
-/** To register as itself, find others, read its own configuration and join its rollout. @throws RangeError */
+/**
+ * Returns the user and role with which a service can register itself, discover others, read its configuration and join its rollout group.
+ * @throws RangeError
+ */
 export function serviceAccess(name: string, moreRoles: readonly string[] = []): AccessJson {
   if (!SERVICE_NAME.test(name) || name === 'root')
     throw new RangeError(
@@ -27,14 +30,14 @@ export function serviceAccess(name: string, moreRoles: readonly string[] = []): 
   return { users: [{ user, roles: [role, ...moreRoles] }], roles: [{ role, read, write }] }
 }
 
-const TEXTS = v.nullish(v.array(v.string(), 'expected a list, such as [a, b]'), [])
+const STRING_LIST = v.nullish(v.array(v.string(), 'expected a list, such as [a, b]'), [])
 const NO_SECRETS = v.check(
   (value: unknown) => !(value instanceof Map && [...value.keys()].some((name) => SECRET.test(String(name)))),
   'an access file holds no secrets; use muster token add, or muster user passwd',
 )
 const PATTERNS = v.pipe(
-  TEXTS,
-  converted((paths: string[]) => paths.flatMap(patternsOf)),
+  STRING_LIST,
+  convertWith((paths: string[]) => paths.flatMap(patternsOf)),
 )
 
 function withoutSecrets<T>(schema: v.GenericSchema<unknown, T>) {
@@ -42,23 +45,23 @@ function withoutSecrets<T>(schema: v.GenericSchema<unknown, T>) {
 }
 
 const SERVICE_NAMES = v.pipe(
-  TEXTS,
+  STRING_LIST,
   v.transform((names) => names.map((name) => [name, { roles: [] }] as const)),
 )
-const SERVICES = named(withoutSecrets(fields({ roles: TEXTS })))
-const FILE = fields({
+const SERVICES = nameMap(withoutSecrets(objectOf({ roles: STRING_LIST })))
+const FILE = objectOf({
   services: v.optional(
     v.lazy((services) => (Array.isArray(services) ? SERVICE_NAMES : SERVICES)),
     [],
   ),
-  roles: named(withoutSecrets(fields({ read: PATTERNS, write: PATTERNS, readwrite: PATTERNS }))),
-  users: named(withoutSecrets(TEXTS)),
+  roles: nameMap(withoutSecrets(objectOf({ read: PATTERNS, write: PATTERNS, readwrite: PATTERNS }))),
+  users: nameMap(withoutSecrets(STRING_LIST)),
 })
 
-/** @throws Error with one sentence, which goes behind the name of the file. */
+/** @throws Error with a one-sentence message, to be printed after the file name. */
 export function parseAccessFile(text: string): AccessJson {
   const document = readTextYaml(text)
-  // With --prune, a file that was cut to nothing would remove everybody.
+  // With --prune, an accidentally emptied file would remove all users and roles.
   if (document === null) throw new Error('it is empty')
   const file = parseWith(withoutSecrets(FILE), document)
   const services = [...file.services].map(([name, { roles }]) => serviceAccess(name, roles))
@@ -72,18 +75,18 @@ export function parseAccessFile(text: string): AccessJson {
     users: [...services.flatMap((one) => one.users), ...users],
     roles: [...services.flatMap((one) => one.roles), ...roles],
   }
-  refuseTwice(
+  rejectDuplicates(
     'user or service',
     all.users.map(({ user }) => user),
   )
-  refuseTwice(
+  rejectDuplicates(
     'role',
     all.roles.map(({ role }) => role),
   )
   return all
 }
 
-/** A path stands for itself and all below it. One that ends in a star is a prefix, as in the v2 API. */
+/** A path covers itself and everything below it. A path that ends in `*` is a prefix, as in the v2 API. */
 function patternsOf(path: string): readonly string[] {
   if (!path.startsWith('/') || /\/\/|\/\.\.?(\/|$)|\*./s.test(path))
     throw new Error('a path begins with "/", has no empty, "." or ".." names, and may have "*" only at its end')
@@ -92,10 +95,10 @@ function patternsOf(path: string): readonly string[] {
   return directory === '' ? ['/*'] : [directory, `${directory}/*`]
 }
 
-function refuseTwice(what: string, names: readonly string[]): void {
+function rejectDuplicates(kind: string, names: readonly string[]): void {
   const seen = new Set<string>()
   for (const name of names) {
-    if (seen.has(name)) throw new Error(`the ${what} "${name}" is there twice`)
+    if (seen.has(name)) throw new Error(`the ${kind} "${name}" is there twice`)
     seen.add(name)
   }
 }

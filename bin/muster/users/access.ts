@@ -1,16 +1,17 @@
 /**
- * `muster access apply`: makes users and roles what a file says, all at once.
+ * `muster access apply`: changes users and roles to match a file, in one transaction.
  *
- * Owns: its flags, the question on a terminal, exit status. Leaves to others: the file (`access-file.ts`), what differs (the member).
+ * This file has the flags, the confirmation prompt and the exit status. `access-file.ts` parses the file, and the member computes the
+ * differences.
  */
 import type { Command } from 'commander'
 import type { AccessJson } from '../../../src/api.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
-import { EXIT, say } from '../cli/exit.ts'
-import { agrees, canAsk, counted, print, withClient } from '../config/run.ts'
-import { askForAccess, changeLines } from './access-api.ts'
+import { EXIT, printNotice } from '../cli/exit.ts'
+import { confirm, isInteractive, pluralize, printLines, withClient } from '../config/shared.ts'
+import { changeLines, postAccess } from './access-api.ts'
 import { parseAccessFile } from './access-file.ts'
 
 interface AccessFlags {
@@ -36,7 +37,6 @@ Examples:
   muster access apply access.yaml
   muster access apply access.yaml --prune --dry-run`
 
-/** Adds the command. */
 export function addAccess(program: Command): void {
   const command = program
     .command('access')
@@ -61,22 +61,22 @@ function read(file: string): AccessJson {
 
 async function apply(client: ClusterClient, file: string, flags: AccessFlags): Promise<number> {
   const wanted = { ...read(file), prune: flags.prune === true }
-  const { index, changes } = await askForAccess(client, { ...wanted, dryRun: true })
-  const amount = counted(changes.length, 'change')
-  print(changes.length === 0 ? ['Nothing to change.'] : changeLines(changes))
+  const { index, changes } = await postAccess(client, { ...wanted, dryRun: true })
+  const summary = pluralize(changes.length, 'change')
+  printLines(changes.length === 0 ? ['Nothing to change.'] : changeLines(changes))
   if (changes.length === 0) return EXIT.done
   if (flags.dryRun === true) {
-    print([`Would make ${amount}.`])
+    printLines([`Would make ${summary}.`])
     return EXIT.differs
   }
-  if (flags.yes !== true && file !== '-' && canAsk() && !(await agrees(`Make ${amount}?`))) return EXIT.failed
+  if (flags.yes !== true && file !== '-' && isInteractive() && !(await confirm(`Make ${summary}?`))) return EXIT.failed
   try {
-    await askForAccess(client, { ...wanted, prevIndex: index })
+    await postAccess(client, { ...wanted, prevIndex: index })
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 412) throw error
-    say('somebody has changed users, roles or tokens meanwhile, and nothing was written: run it again')
+    printNotice('somebody has changed users, roles or tokens meanwhile, and nothing was written: run it again')
     return EXIT.refused
   }
-  print([`Made ${amount}.`])
+  printLines([`Made ${summary}.`])
   return EXIT.done
 }

@@ -1,7 +1,5 @@
 /**
- * `muster role`: what roles may touch, as etcdctl does it.
- *
- * Owns: the six commands, their flags and sentences.
+ * `muster role`: manages roles and their permissions, with etcdctl's flags and messages.
  */
 
 import { isDeepStrictEqual } from 'node:util'
@@ -12,7 +10,7 @@ import type { ConnectionFlags } from '../cli/connection.ts'
 import { collect } from '../cli/go-values.ts'
 import { hint } from '../cli/hints.ts'
 import { print, printLine } from '../cli/output.ts'
-import { acting, command, examples, group } from '../etcdctl/command.ts'
+import { addCommand, addCommandGroup, etcdctlAction, examples } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
 import { cleanPath } from '../etcdctl/go-url.ts'
 import { AuthApi } from './auth-api.ts'
@@ -26,29 +24,30 @@ interface RoleFlags extends ConnectionFlags {
   readonly readwrite?: boolean
 }
 
-/** Go writes a list that was never given as null. */
-type Patterns = readonly string[] | null
+/** Go writes a nil slice as null. */
+type PatternList = readonly string[] | null
 
 interface RoleJson {
   readonly role?: string
-  readonly permissions?: { readonly kv?: { readonly read?: Patterns; readonly write?: Patterns } }
+  readonly permissions?: { readonly kv?: { readonly read?: PatternList; readonly write?: PatternList } }
 }
 
 const NO_PERMISSIONS = { kv: { read: null, write: null } }
 
-/** Adds the commands. */
 export function addRoleCommands(program: Command): void {
-  const role = group(program, 'role', 'manage roles and their permissions')
-  command(role, 'add', 'add a role', '<role>').addHelpText('after', examples('role add reader')).action(acting(add))
-  command(role, 'get', 'show the permissions of a role', '<role>')
+  const role = addCommandGroup(program, 'role', 'manage roles and their permissions')
+  addCommand(role, 'add', 'add a role', '<role>')
+    .addHelpText('after', examples('role add reader'))
+    .action(etcdctlAction(add))
+  addCommand(role, 'get', 'show the permissions of a role', '<role>')
     .addHelpText('after', examples('role get reader'))
-    .action(acting(get))
-  command(role, 'list', 'list all roles').addHelpText('after', examples('role list')).action(acting(list))
-  command(role, 'remove', 'remove a role, and revoke it from its users', '<role>')
+    .action(etcdctlAction(get))
+  addCommand(role, 'list', 'list all roles').addHelpText('after', examples('role list')).action(etcdctlAction(list))
+  addCommand(role, 'remove', 'remove a role, and revoke it from its users', '<role>')
     .addHelpText('after', examples('role remove reader'))
-    .action(acting(remove))
+    .action(etcdctlAction(remove))
   for (const verb of ['grant', 'revoke'] as const) {
-    command(
+    addCommand(
       role,
       verb,
       verb === 'grant' ? 'grant a role access to keys' : 'revoke the access of a role to keys',
@@ -60,54 +59,57 @@ export function addRoleCommands(program: Command): void {
       .option('--write', 'write access')
       .option('--rw, --readwrite', 'read and write access')
       .addHelpText('after', examples(`role ${verb} reader --dir /services --read`))
-      .action(acting((made) => changePermissions(made, verb)))
+      .action(etcdctlAction((cmd) => changePermissions(cmd, verb)))
   }
   addAuthCommands(program)
 }
 
-async function add(made: Command): Promise<void> {
-  const name = nameIn(made)
-  await using api = await AuthApi.open(made)
+async function add(cmd: Command): Promise<void> {
+  const name = roleNameArg(cmd)
+  await using api = await AuthApi.open(cmd)
   const formerHolders = await createRole(api, name).catch((error: unknown) => {
     throw api.statusOf(error) === 409 || name === 'root'
-      ? new CommandFailed(STATUS.wrong, `Role ${name} already exists`)
+      ? new CommandFailed(STATUS.error, `Role ${name} already exists`)
       : error
   })
   printLine(`Role ${name} created`)
   if (formerHolders.length > 0) hint(`an earlier role of this name was revoked from ${formerHolders.join(', ')}`)
 }
 
-async function get(made: Command): Promise<void> {
-  const name = nameIn(made)
-  await using api = await AuthApi.open(made)
+async function get(cmd: Command): Promise<void> {
+  const name = roleNameArg(cmd)
+  await using api = await AuthApi.open(cmd)
   const { role = '', permissions } = (await api.request('GET', ['roles', name])) as RoleJson
-  const lines = (patterns?: Patterns): readonly string[] => (patterns ?? []).map((one) => `\t${printable(one)}`)
+  const lines = (patterns?: PatternList): readonly string[] => (patterns ?? []).map((one) => `\t${printable(one)}`)
   const { read, write } = permissions?.kv ?? {}
   print([`Role: ${printable(role)}`, 'KV Read:', ...lines(read), 'KV Write:', ...lines(write)].join('\n'))
 }
 
-async function list(made: Command): Promise<void> {
-  if (made.args.length > 0) throw new CommandFailed(STATUS.wrong, 'No arguments accepted')
-  await using api = await AuthApi.open(made)
+async function list(cmd: Command): Promise<void> {
+  if (cmd.args.length > 0) throw new CommandFailed(STATUS.error, 'No arguments accepted')
+  await using api = await AuthApi.open(cmd)
   const { roles } = (await api.request('GET', ['roles'])) as { readonly roles?: readonly RoleJson[] | null }
   for (const { role = '' } of roles ?? []) printLine(role)
 }
 
-async function remove(made: Command): Promise<void> {
-  const name = nameIn(made)
-  await using api = await AuthApi.open(made)
+async function remove(cmd: Command): Promise<void> {
+  const name = roleNameArg(cmd)
+  await using api = await AuthApi.open(cmd)
   await deleteRole(api, name)
   printLine(`Role ${name} removed`)
 }
 
-async function changePermissions(made: Command, verb: 'grant' | 'revoke'): Promise<void> {
-  const flags = made.opts<RoleFlags>()
-  const below = (flags.dir ?? [])
+async function changePermissions(cmd: Command, verb: 'grant' | 'revoke'): Promise<void> {
+  const flags = cmd.opts<RoleFlags>()
+  const dirPatterns = (flags.dir ?? [])
     .map((path) => path.replace(/\/$/, ''))
     .flatMap((path) => (path === '' ? ['/*'] : [path, `${path}/*`]))
-  const kv = rights(flags, [...new Set([...(flags.path ?? (flags.dir ? [] : [''])), ...below])].map(checkedPath))
-  const name = nameIn(made)
-  await using api = await AuthApi.open(made)
+  const kv = permissionsOf(
+    flags,
+    [...new Set([...(flags.path ?? (flags.dir ? [] : [''])), ...dirPatterns])].map(requireCanonicalPath),
+  )
+  const name = roleNameArg(cmd)
+  await using api = await AuthApi.open(cmd)
   const before = await api.request('GET', ['roles', name])
   const after = await api.request('PUT', ['roles', name], { role: name, permissions: NO_PERMISSIONS, [verb]: { kv } })
   const unchanged = isDeepStrictEqual(before, after)
@@ -116,25 +118,25 @@ async function changePermissions(made: Command, verb: 'grant' | 'revoke'): Promi
   )
 }
 
-function checkedPath(path: string): string {
-  if (path === '') throw new CommandFailed(STATUS.wrong, 'No path specified; please use `--path`')
+function requireCanonicalPath(path: string): string {
+  if (path === '') throw new CommandFailed(STATUS.error, 'No path specified; please use `--path`')
   const clean = cleanPath(path)
   const canonical = path.endsWith('/') && clean !== '/' ? `${clean}/` : clean
   if (canonical === path) return path
-  throw new CommandFailed(STATUS.wrong, `Not canonical path; please use \`--path=${canonical}\``)
+  throw new CommandFailed(STATUS.error, `Not canonical path; please use \`--path=${canonical}\``)
 }
 
-function rights({ read, write, readwrite }: RoleFlags, paths: readonly string[]): object {
+function permissionsOf({ read, write, readwrite }: RoleFlags, paths: readonly string[]): object {
   if ([read, write, readwrite].filter((given) => given === true).length !== 1) {
-    throw new CommandFailed(STATUS.wrong, 'Please specify exactly one of --read, --write or --readwrite')
+    throw new CommandFailed(STATUS.error, 'Please specify exactly one of --read, --write or --readwrite')
   }
   return { read: write === true ? null : paths, write: read === true ? null : paths }
 }
 
-function nameIn(made: Command): string {
-  const [name] = made.args
-  if (name === undefined || made.args.length !== 1) {
-    throw new CommandFailed(STATUS.wrong, 'Please provide a role name')
+function roleNameArg(cmd: Command): string {
+  const [name] = cmd.args
+  if (name === undefined || cmd.args.length !== 1) {
+    throw new CommandFailed(STATUS.error, 'Please provide a role name')
   }
   return name
 }

@@ -6,15 +6,15 @@ import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { EXIT } from '../cli/exit.ts'
-import { columns, write } from '../cli/output.ts'
+import { formatTable, write } from '../cli/output.ts'
 import { serviceUser } from '../config/group-name.ts'
-import { counted, print, withClient } from '../config/run.ts'
+import { pluralize, printLines, withClient } from '../config/shared.ts'
 import { examples } from '../etcdctl/command.ts'
-import { ask, type RoleAnswer } from './access-api.ts'
+import { type RoleResponse, requestJson } from './access-api.ts'
 import { serviceAccess } from './access-file.ts'
 import { addIfMissing, addToken, type TokenFlags, withTokenOptions } from './tokens.ts'
 
-interface Service {
+interface ServiceAccount {
   readonly name: string
   readonly user: string
   readonly role: string
@@ -47,7 +47,7 @@ export function addServiceCommands(program: Command): void {
     .description('list the services that have access')
     .option('--json', 'print one line of JSON for each service')
     .addHelpText('after', examples('service list'))
-    .action(({ json }: { json?: boolean }) => withClient(list, (client) => show(client, json)))
+    .action(({ json }: { json?: boolean }) => withClient(list, (client) => listServices(client, json)))
   const remove = service
     .command('remove')
     .description('remove the user, the role and the tokens of a service; its keys stay')
@@ -56,10 +56,10 @@ export function addServiceCommands(program: Command): void {
     .action((name: string) => withClient(remove, (client) => removeService(client, name)))
 }
 
-async function servicesOf(client: ClusterClient): Promise<readonly Service[]> {
-  // First, because the member catches up for it.
-  const { tokens } = await ask<{ tokens: readonly TokenJson[] }>(client, 'GET', 'tokens')
-  const { roles } = await ask<{ roles: readonly RoleAnswer[] }>(client, 'GET', '/v2/auth/roles')
+async function fetchServices(client: ClusterClient): Promise<readonly ServiceAccount[]> {
+  // Request the tokens first, because the member catches up with the leader before it responds to that request.
+  const { tokens } = await requestJson<{ tokens: readonly TokenJson[] }>(client, 'GET', 'tokens')
+  const { roles } = await requestJson<{ roles: readonly RoleResponse[] }>(client, 'GET', '/v2/auth/roles')
   const tokensByUser = Map.groupBy(tokens, ({ user }) => user)
   return roles.flatMap(({ role, permissions }) => {
     const [, user] = /^service:(.+)/.exec(role) ?? []
@@ -70,24 +70,24 @@ async function servicesOf(client: ClusterClient): Promise<readonly Service[]> {
   })
 }
 
-async function show(client: ClusterClient, isJson = false): Promise<number> {
-  const services = await servicesOf(client)
+async function listServices(client: ClusterClient, isJson = false): Promise<number> {
+  const services = await fetchServices(client)
   const rows = services.map(({ name, user, tokens }) => [name, user, `${tokens}`])
-  if (isJson) print(services.map((service) => JSON.stringify(service)))
-  else write(columns([['SERVICE', 'USER', 'TOKENS'], ...rows]))
+  if (isJson) printLines(services.map((service) => JSON.stringify(service)))
+  else write(formatTable([['SERVICE', 'USER', 'TOKENS'], ...rows]))
   return EXIT.done
 }
 
-/** The role goes last, so that a removal that was interrupted can be repeated. */
+/** The role is deleted last, so that an interrupted removal can be repeated. */
 async function removeService(client: ClusterClient, name: string): Promise<number> {
-  const service = (await servicesOf(client)).find((one) => one.name === name)
+  const service = (await fetchServices(client)).find((one) => one.name === name)
   if (service === undefined) throw new RangeError(`there is no service "${name}": see muster service list`)
-  await ask(client, 'DELETE', `/v2/auth/users/${encodeURIComponent(service.user)}`).catch((error: unknown) => {
+  await requestJson(client, 'DELETE', `/v2/auth/users/${encodeURIComponent(service.user)}`).catch((error: unknown) => {
     if (!(error instanceof ApiError) || error.status !== 404) throw error
   })
-  await ask(client, 'DELETE', `/v2/auth/roles/${encodeURIComponent(service.role)}`)
-  print([
-    printable(`Removed the user and the role of ${name}, and ${counted(service.tokens, 'token')}. Its keys stay.`),
+  await requestJson(client, 'DELETE', `/v2/auth/roles/${encodeURIComponent(service.role)}`)
+  printLines([
+    printable(`Removed the user and the role of ${name}, and ${pluralize(service.tokens, 'token')}. Its keys stay.`),
   ])
   return EXIT.done
 }

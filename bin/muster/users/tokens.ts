@@ -1,8 +1,8 @@
 /**
- * `muster token`: credentials for programs.
+ * `muster token`: manages credentials for programs.
  *
- * Owns: its flags and output. The token alone goes to standard output, so that a script can take it. It leaves the rights
- * of existing users and roles as they are.
+ * Only the token is printed on standard output, so that a script can capture it. The permissions of existing users and roles are never
+ * changed.
  */
 
 import { existsSync } from 'node:fs'
@@ -18,11 +18,11 @@ import { printable } from '../../../src/platform/printable.ts'
 import { DraftFile, replaceFile } from '../../../src/platform/replace-file.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { wholeSeconds } from '../cli/connection.ts'
-import { EXIT, say } from '../cli/exit.ts'
+import { EXIT, printNotice } from '../cli/exit.ts'
 import { collect } from '../cli/go-values.ts'
-import { columns, write } from '../cli/output.ts'
-import { print, timeText, withClient } from '../config/run.ts'
-import { ask, askForAccess } from './access-api.ts'
+import { formatTable, write } from '../cli/output.ts'
+import { formatTime, printLines, withClient } from '../config/shared.ts'
+import { postAccess, requestJson } from './access-api.ts'
 
 export interface TokenFlags {
   readonly ttl?: number
@@ -31,11 +31,11 @@ export interface TokenFlags {
   readonly role?: readonly string[]
 }
 
-/** `at least`: an existing user may have been given further roles. */
+/** With `at least`, an existing user may have additional roles. */
 type RoleMatch = 'exactly' | 'at least'
 
 const TTL_SECONDS_MAX = 100 * 365 * 86_400
-/** Each further attempt means that somebody else has changed access meanwhile. */
+/** Each retry means that another client has changed users, roles or tokens concurrently. */
 const ATTEMPTS_MAX = 200
 
 const ADD_HELP = `
@@ -47,7 +47,6 @@ Examples:
   muster token add prometheus --role muster:monitor > prometheus.token
   muster token add ann --ttl 8h`
 
-/** Adds the command. */
 export function addTokenCommands(program: Command): void {
   const token = program.command('token').description('make, list and revoke tokens')
   const add = withTokenOptions(token.command('add'))
@@ -72,7 +71,7 @@ export function addTokenCommands(program: Command): void {
     .option('--json', 'print one line of JSON for each token')
     .addHelpText('after', '\nExamples:\n  muster token list\n  muster token list shop --json')
     .action((user: string | undefined, { json }: { json?: boolean }) =>
-      withClient(list, (client) => show(client, user, json)),
+      withClient(list, (client) => listTokens(client, user, json)),
     )
   const revoke = token
     .command('revoke')
@@ -81,11 +80,11 @@ export function addTokenCommands(program: Command): void {
     .addHelpText('after', '\nExamples:\n  muster token revoke 3f9a1c0d5e7b2a64')
     .action((id: string) =>
       withClient(revoke, async (client) => {
-        // A token in its place would get into a URL, and from there into logs.
+        // If the user passed the token instead of its id, the token would end up in a URL and then in logs.
         if (!/^[0-9a-f]{16}$/.test(id))
           throw new RangeError('expected the id of a token, which has 16 hex digits: see muster token list')
-        const { user } = await ask<TokenJson>(client, 'DELETE', `tokens/${id}`)
-        print([printable(`Revoked the token ${id} of ${user}.`)])
+        const { user } = await requestJson<TokenJson>(client, 'DELETE', `tokens/${id}`)
+        printLines([printable(`Revoked the token ${id} of ${user}.`)])
         return EXIT.done
       }),
     )
@@ -109,31 +108,33 @@ export async function addToken(
   { ttl, note, out }: TokenFlags,
   addUser: (() => Promise<void>) | undefined,
 ): Promise<number> {
-  // First: a token that cannot be saved is lost.
+  // Check the output file first, because a token that cannot be saved is lost.
   if (out !== undefined && existsSync(out)) readConnection(out)
   if (out !== undefined) await (await DraftFile.open(out))[Symbol.asyncDispose]()
   await addUser?.()
-  const { token, id, expiration } = await ask<TokenJson & { token: string }>(client, 'POST', 'tokens', {
+  const { token, id, expiration } = await requestJson<TokenJson & { token: string }>(client, 'POST', 'tokens', {
     user,
     ttl,
     note,
   })
-  if (out === undefined) print([token])
+  if (out === undefined) printLines([token])
   else await replaceFile(out, connectionText({ endpoints, ca: loadTlsFiles(tls).ca, token }))
-  const life = expiration === undefined ? '' : `, valid until ${timeText(expiration)},`
-  say(`the token ${id} of ${user}${life} ${out === undefined ? 'is shown only this once' : `is in ${out}`}`)
-  if (user === 'root' && out !== undefined) await (await import('../init/root-token.ts')).passOnRootToken(out)
+  const validity = expiration === undefined ? '' : `, valid until ${formatTime(expiration)},`
+  printNotice(`the token ${id} of ${user}${validity} ${out === undefined ? 'is shown only this once' : `is in ${out}`}`)
+  if (user === 'root' && out !== undefined) await (await import('../init/root-token.ts')).propagateRootToken(out)
   const { text } = await client.request('GET', '/v2/auth/enable')
-  if (text.includes('false')) say('authentication is disabled, so everybody may do everything: see muster auth enable')
+  if (text.includes('false'))
+    printNotice('authentication is disabled, so everybody may do everything: see muster auth enable')
   return EXIT.done
 }
 
 /**
- * Adds the user and the roles of `access`, and changes none that exist. A token has all rights of its user, so an existing user has to match.
+ * Adds the user and the roles of `access` if they are missing, and never changes existing ones. A token has all permissions of its user, so
+ * an existing user must match.
  */
 export async function addIfMissing(client: ClusterClient, access: AccessJson, match: RoleMatch): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
-    const { index, changes } = await askForAccess(client, { ...access, dryRun: true })
+    const { index, changes } = await postAccess(client, { ...access, dryRun: true })
     const changeOf = (kind: string, name: string): AccessChangeJson | undefined =>
       changes.find((change) => change.kind === kind && change.name === name)
     const users = access.users.filter(({ user }) => changeOf('user', user)?.action === 'added')
@@ -145,8 +146,8 @@ export async function addIfMissing(client: ClusterClient, access: AccessJson, ma
     }
     if (users.length + roles.length === 0) return
     try {
-      // With the index, so that a user whom somebody has added meanwhile is not overwritten.
-      await askForAccess(client, { users, roles, prevIndex: index })
+      // `prevIndex` prevents overwriting a user that another client has added meanwhile.
+      await postAccess(client, { users, roles, prevIndex: index })
       return
     } catch (error) {
       if (!(error instanceof ApiError) || error.status !== 412 || attempt === ATTEMPTS_MAX) throw error
@@ -162,10 +163,10 @@ function mismatchOf(
   for (const { user } of users) {
     const { action, gains = [], losses = [] } = changeOf('user', user) ?? {}
     if (action === 'added') continue
-    // The user may still name a deleted role, which must not return to its old tokens.
+    // The user may still list a deleted role. Recreating that role would give its permissions to the user's old tokens.
     const added = roles.filter(({ role }) => changeOf('role', role)?.action === 'added')
-    const [lacking] = [...gains, ...added.map(({ role }) => `role ${role}`)]
-    if (lacking !== undefined) return `the user ${user} exists without ${lacking}: grant that`
+    const [missing] = [...gains, ...added.map(({ role }) => `role ${role}`)]
+    if (missing !== undefined) return `the user ${user} exists without ${missing}: grant that`
     if (match === 'exactly' && losses.length > 0)
       return `the user ${user} also has ${losses.join(', ')}, and so would its token: choose another name`
   }
@@ -176,24 +177,24 @@ function mismatchOf(
   return undefined
 }
 
-async function show(client: ClusterClient, user: string | undefined, isJson = false): Promise<number> {
+async function listTokens(client: ClusterClient, user: string | undefined, isJson = false): Promise<number> {
   const query = user === undefined ? '' : `?${new URLSearchParams({ user })}`
-  const { tokens } = await ask<{ tokens: readonly TokenJson[] }>(client, 'GET', `tokens${query}`)
-  if (isJson) print(tokens.map((token) => JSON.stringify(token)))
+  const { tokens } = await requestJson<{ tokens: readonly TokenJson[] }>(client, 'GET', `tokens${query}`)
+  if (isJson) printLines(tokens.map((token) => JSON.stringify(token)))
   else {
-    const endOf = (time?: string): string =>
-      time === undefined ? 'never' : Date.parse(time) <= Date.now() ? 'expired' : timeText(time)
+    const formatExpiry = (time?: string): string =>
+      time === undefined ? 'never' : Date.parse(time) <= Date.now() ? 'expired' : formatTime(time)
     const rows = tokens.map(({ id, user, created, expiration, note = '' }) => [
       id,
       user,
-      timeText(created),
-      endOf(expiration),
+      formatTime(created),
+      formatExpiry(expiration),
       note,
     ])
-    write(columns([['ID', 'USER', 'CREATED', 'EXPIRES', 'NOTE'], ...rows]))
+    write(formatTable([['ID', 'USER', 'CREATED', 'EXPIRES', 'NOTE'], ...rows]))
     for (const { id, user, created, expiration = '' } of tokens) {
       if (isTokenExpiring({ fromMs: Date.parse(created), toMs: Date.parse(expiration) }, Date.now()))
-        say(`the token ${id} of ${user} expires soon: add another, and then revoke this one`)
+        printNotice(`the token ${id} of ${user} expires soon: add another, and then revoke this one`)
     }
   }
   return EXIT.done

@@ -1,7 +1,5 @@
 /**
- * `muster user`: users and their roles, as etcdctl does it.
- *
- * Owns: the seven commands, their flags and sentences. Leaves to others: asking for passwords (password).
+ * `muster user`: manages users, their passwords and their roles, with etcdctl's flags and messages.
  */
 
 import process from 'node:process'
@@ -11,8 +9,8 @@ import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { collect } from '../cli/go-values.ts'
 import { printLine } from '../cli/output.ts'
-import { askPassword } from '../cli/password.ts'
-import { acting, command, examples, group } from '../etcdctl/command.ts'
+import { promptPassword } from '../cli/password.ts'
+import { addCommand, addCommandGroup, etcdctlAction, examples } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
 import { AuthApi } from './auth-api.ts'
 
@@ -21,105 +19,105 @@ interface UserFlags extends ConnectionFlags {
   readonly dataDir?: string
 }
 
-interface UserJson {
+interface EtcdUserJson {
   readonly user?: string
-  /** Names, or whole roles. */
+  /** Role names, or role objects. */
   readonly roles?: readonly (string | { readonly role: string })[] | null
 }
 
-/** Adds the commands. */
 export function addUserCommands(program: Command): void {
-  const user = group(program, 'user', 'manage users, their passwords and their roles')
-  command(user, 'add', 'add a user; prompts for the password', '<user>')
+  const user = addCommandGroup(program, 'user', 'manage users, their passwords and their roles')
+  addCommand(user, 'add', 'add a user; prompts for the password', '<user>')
     .addHelpText('after', examples('user add ann', 'user add ann:PASSWORD'))
-    .action(acting(add))
-  command(user, 'get', 'show a user and its roles', '<user>')
+    .action(etcdctlAction(add))
+  addCommand(user, 'get', 'show a user and its roles', '<user>')
     .addHelpText('after', examples('user get ann'))
-    .action(acting(get))
-  command(user, 'list', 'list all users').addHelpText('after', examples('user list')).action(acting(list))
-  command(user, 'remove', 'remove a user and revoke its tokens', '<user>')
+    .action(etcdctlAction(get))
+  addCommand(user, 'list', 'list all users').addHelpText('after', examples('user list')).action(etcdctlAction(list))
+  addCommand(user, 'remove', 'remove a user and revoke its tokens', '<user>')
     .addHelpText('after', examples('user remove ann'))
-    .action(acting(remove))
-  command(user, 'grant', 'grant roles to a user', '<user>')
+    .action(etcdctlAction(remove))
+  addCommand(user, 'grant', 'grant roles to a user', '<user>')
     .option('--roles <ROLE>', 'a role; may be repeated', collect)
     .addHelpText('after', examples('user grant ann --roles reader --roles writer'))
-    .action(acting((made) => changeRoles(made, 'grant')))
-  command(user, 'revoke', 'revoke roles from a user', '<user>')
+    .action(etcdctlAction((cmd) => changeRoles(cmd, 'grant')))
+  addCommand(user, 'revoke', 'revoke roles from a user', '<user>')
     .option('--roles <ROLE>', 'a role; may be repeated', collect)
     .addHelpText('after', examples('user revoke ann --roles writer'))
-    .action(acting((made) => changeRoles(made, 'revoke')))
-  command(user, 'passwd', 'change the password of a user; prompts for it', '<user>')
+    .action(etcdctlAction((cmd) => changeRoles(cmd, 'revoke')))
+  addCommand(user, 'passwd', 'change the password of a user; prompts for it', '<user>')
     .option('--data-dir <DIR>', 'reset a lost root password through the data directory of a member on this machine')
     .addHelpText(
       'after',
       examples('user passwd ann', '-u ann user passwd ann', 'user passwd root --data-dir /var/lib/musterd'),
     )
-    .action(acting(changePassword))
+    .action(etcdctlAction(changePassword))
 }
 
-async function add(made: Command): Promise<void> {
-  const given = nameIn(made)
-  await using api = await AuthApi.open(made)
+async function add(cmd: Command): Promise<void> {
+  const given = usernameArg(cmd)
+  await using api = await AuthApi.open(cmd)
   const colon = given.indexOf(':')
   const user = colon < 0 ? given : given.slice(0, colon)
   if (await userExists(api, user)) {
-    const cure = commandLine(['muster', 'user', 'passwd', user])
-    throw new CommandFailed(STATUS.wrong, `User ${user} already exists. To change its password, run: ${cure}`)
+    const fixCommand = commandLine(['muster', 'user', 'passwd', user])
+    throw new CommandFailed(STATUS.error, `User ${user} already exists. To change its password, run: ${fixCommand}`)
   }
-  const password = colon < 0 ? await askPassword('New password: ', process.stdout) : given.slice(colon + 1)
-  await api.request('PUT', ['users', user], named(user, password), CREATE_ONLY)
+  const password = colon < 0 ? await promptPassword('New password: ', process.stdout) : given.slice(colon + 1)
+  await api.request('PUT', ['users', user], userBody(user, password), CREATE_ONLY)
   printLine(`User ${user} created`)
 }
 
-async function get(made: Command): Promise<void> {
-  const name = nameIn(made)
-  await using api = await AuthApi.open(made)
-  const { user = '', roles } = (await api.request('GET', ['users', name])) as UserJson
-  // etcdctl tries them as names first, and an empty name stays for each that is a whole role. Scripts that cut lines by blanks know.
+async function get(cmd: Command): Promise<void> {
+  const name = usernameArg(cmd)
+  await using api = await AuthApi.open(cmd)
+  const { user = '', roles } = (await api.request('GET', ['users', name])) as EtcdUserJson
+  // etcdctl first decodes the roles as names, which leaves an empty name for each role object. Keep the resulting spaces, because scripts
+  // that split the line at spaces rely on them.
   const empty = (roles ?? []).filter((role) => typeof role !== 'string').map(() => '')
   const names = (roles ?? []).map((role) => (typeof role === 'string' ? role : role.role))
   printLine(`User: ${user}`, `Roles: ${[...empty, ...names].join(' ')}`)
 }
 
-async function list(made: Command): Promise<void> {
-  if (made.args.length > 0) throw new CommandFailed(STATUS.wrong, 'No arguments accepted')
-  await using api = await AuthApi.open(made)
-  const { users } = (await api.request('GET', ['users'])) as { readonly users?: readonly UserJson[] | null }
+async function list(cmd: Command): Promise<void> {
+  if (cmd.args.length > 0) throw new CommandFailed(STATUS.error, 'No arguments accepted')
+  await using api = await AuthApi.open(cmd)
+  const { users } = (await api.request('GET', ['users'])) as { readonly users?: readonly EtcdUserJson[] | null }
   for (const { user = '' } of users ?? []) printLine(user)
 }
 
-async function remove(made: Command): Promise<void> {
-  const name = nameIn(made)
-  await using api = await AuthApi.open(made)
+async function remove(cmd: Command): Promise<void> {
+  const name = usernameArg(cmd)
+  await using api = await AuthApi.open(cmd)
   await api.request('DELETE', ['users', name])
   printLine(`User ${name} removed`)
 }
 
-async function changeRoles(made: Command, verb: 'grant' | 'revoke'): Promise<void> {
-  const { roles = [] } = made.opts<UserFlags>()
-  if (roles.length === 0) throw new CommandFailed(STATUS.wrong, 'No roles specified; please use `--roles`')
-  const name = nameIn(made)
-  await using api = await AuthApi.open(made)
+async function changeRoles(cmd: Command, verb: 'grant' | 'revoke'): Promise<void> {
+  const { roles = [] } = cmd.opts<UserFlags>()
+  if (roles.length === 0) throw new CommandFailed(STATUS.error, 'No roles specified; please use `--roles`')
+  const name = usernameArg(cmd)
+  await using api = await AuthApi.open(cmd)
   // The server would grant a role that does not exist, and the user would get whichever role is given that name later.
   for (const role of verb === 'grant' && (await userExists(api, name)) ? roles : []) {
     if ((await rightsOf(api, role)) === undefined)
-      throw new CommandFailed(STATUS.wrong, `Role ${role} does not exist: create it first with muster role add`)
+      throw new CommandFailed(STATUS.error, `Role ${role} does not exist: create it first with muster role add`)
   }
   await api.changeUser(name, { user: name, roles: null, [verb]: roles })
   printLine(`User ${name} updated`)
 }
 
-async function changePassword(made: Command): Promise<void> {
-  const name = nameIn(made)
-  const { dataDir } = made.opts<UserFlags>()
+async function changePassword(cmd: Command): Promise<void> {
+  const name = usernameArg(cmd)
+  const { dataDir } = cmd.opts<UserFlags>()
   if (dataDir !== undefined) {
     const { replaceLostPassword } = await import('./lost-password.ts')
     await replaceLostPassword(name, dataDir)
     return
   }
-  await using api = await AuthApi.open(made)
-  const password = await askPassword('New password: ', process.stdout)
-  await api.changeUser(name, named(name, password)).catch(async (error: unknown) => {
+  await using api = await AuthApi.open(cmd)
+  const password = await promptPassword('New password: ', process.stdout)
+  await api.changeUser(name, userBody(name, password)).catch(async (error: unknown) => {
     // The v2 API lets only root change a password.
     const isDenied = api.statusOf(error) === 401
     if (!isDenied || !(await api.changeOwnPassword(name, password))) throw error
@@ -127,15 +125,15 @@ async function changePassword(made: Command): Promise<void> {
   printLine('Password updated')
 }
 
-/** An empty password is left out: the server refuses a user without one. */
-function named(user: string, password: string): object {
+/** An empty password is omitted. The server refuses to create a user without one. */
+function userBody(user: string, password: string): object {
   return { user, ...(password === '' ? {} : { password }), roles: null }
 }
 
-function nameIn(made: Command): string {
-  const [name] = made.args
-  if (name === undefined || made.args.length !== 1) {
-    throw new CommandFailed(STATUS.wrong, 'Please provide a username')
+function usernameArg(cmd: Command): string {
+  const [name] = cmd.args
+  if (name === undefined || cmd.args.length !== 1) {
+    throw new CommandFailed(STATUS.error, 'Please provide a username')
   }
   return name
 }

@@ -1,17 +1,17 @@
-/** `muster whoami`: whom the cluster takes this login for, and what it may do. */
+/** `muster whoami`: shows the user that the cluster authenticates this client as, and its permissions. */
 import type { Command } from 'commander'
 import type { TokenJson } from '../../../src/api.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { EXIT } from '../cli/exit.ts'
 import { reportStale } from '../cli/stale.ts'
-import { print, timeText, withClient } from '../config/run.ts'
+import { formatTime, printLines, withClient } from '../config/shared.ts'
 import { examples } from '../etcdctl/command.ts'
-import { bodyOf, type RoleAnswer } from './access-api.ts'
+import { parseResponse, type RoleResponse } from './access-api.ts'
 
 interface CurrentUser {
-  /** Missing: authentication is disabled. */
+  /** Absent if authentication is disabled. */
   readonly user?: string
-  readonly roles?: readonly RoleAnswer[]
+  readonly roles?: readonly RoleResponse[]
   readonly token?: TokenJson
 }
 
@@ -23,23 +23,23 @@ export function addWhoami(program: Command): void {
     .addHelpText('after', examples('whoami', 'whoami --connection shop.json'))
     .action(({ json }: { json?: boolean }) =>
       withClient(command, async (client) => {
-        const answer = await client.request('GET', '/muster/v1/user')
-        const me = bodyOf<CurrentUser>(answer, 'GET')
-        print(json === true ? [JSON.stringify(me)] : linesOf(me).map(printable))
-        return answer.stale ? reportStale(command.optsWithGlobals()) : EXIT.done
+        const response = await client.request('GET', '/muster/v1/user')
+        const me = parseResponse<CurrentUser>(response, 'GET')
+        printLines(json === true ? [JSON.stringify(me)] : linesOf(me).map(printable))
+        return response.stale ? reportStale(command.optsWithGlobals()) : EXIT.done
       }),
     )
 }
 
 function linesOf({ user, roles = [], token }: CurrentUser): readonly string[] {
   if (user === undefined) return ['Authentication is disabled, so everybody may do everything.']
-  const listed = (items: readonly string[]): string => [...new Set(items)].join(' ') || 'none'
-  const end = token?.expiration === undefined ? 'it is revoked' : timeText(token.expiration)
+  const formatList = (items: readonly string[]): string => [...new Set(items)].join(' ') || 'none'
+  const end = token?.expiration === undefined ? 'it is revoked' : formatTime(token.expiration)
   return [
     `user   ${user}`,
     ...(token === undefined ? [] : [`token  ${token.id}, valid until ${end}`]),
-    `roles  ${listed(roles.map(({ role }) => role))}`,
-    `read   ${listed(roles.flatMap(({ permissions }) => permissions.kv.read ?? []))}`,
-    `write  ${listed(roles.flatMap(({ permissions }) => permissions.kv.write ?? []))}`,
+    `roles  ${formatList(roles.map(({ role }) => role))}`,
+    `read   ${formatList(roles.flatMap(({ permissions }) => permissions.kv.read ?? []))}`,
+    `write  ${formatList(roles.flatMap(({ permissions }) => permissions.kv.write ?? []))}`,
   ]
 }

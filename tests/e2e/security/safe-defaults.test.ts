@@ -24,7 +24,7 @@ const HOSTILE = '$(touch ran)\x1b]0;title\x07\x9b2J'
 const HUGE_MS = 600_000
 
 /**
- * In this order each of them works. In a line, `HOSTILE`, `STORED` and `PRIVATE` stand for those texts, and `$NAME` for what `variablesOf` gives.
+ * In this order each of them works. In a line, `HOSTILE`, `STORED` and `PRIVATE` stand for those texts, and `$NAME` for what `parseEnvAttrs` gives.
  *
  * - `shows`: it is asked for the stored value.
  * - `local`: it needs no current data, and may succeed at a stale member.

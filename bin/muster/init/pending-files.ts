@@ -1,4 +1,4 @@
-/** Files that `muster init` is about to write. They are gathered first, so that a mistake in the description changes none. */
+/** Collects the files that `muster init` will write, so that a mistake in the description leaves all of them unchanged. */
 import { mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { ifMissing, replaceFile } from '../../../src/platform/replace-file.ts'
@@ -6,12 +6,12 @@ import { readBytesAsync } from '../../../src/platform/text-file.ts'
 
 export const Mode = { folder: 0o700, secret: 0o600, public: 0o644 } as const
 
-export class Changes {
+export class PendingFiles {
   readonly #files = new Map<string, { readonly text: string; readonly mode: number }>()
 
-  /** Does nothing if the file has that text. @returns whether it differs. */
+  /** Queues a write, unless the file already has that text. @returns whether the text differs. */
   async set(path: string, text: string, mode: number = Mode.public): Promise<boolean> {
-    if ((await textAt(path)) === text) return false
+    if ((await readIfExists(path)) === text) return false
     this.#files.set(path, { text, mode })
     return true
   }
@@ -32,14 +32,14 @@ export class Changes {
   }
 }
 
-export function textAt(path: string): Promise<string | undefined> {
+export function readIfExists(path: string): Promise<string | undefined> {
   return readBytesAsync(path).then(String, ifMissing)
 }
 
-/** False: it was there already. */
+/** Returns false if the folder already existed. */
 export async function makeFolder(path: string): Promise<boolean> {
   if ((await mkdir(path, { recursive: true, mode: Mode.folder })) === undefined) return false
-  // It holds keys, and is often made inside a repository.
+  // The folder holds private keys, and is often created inside a Git repository.
   await replaceFile(join(path, '.gitignore'), '*\n', { mode: Mode.public })
   return true
 }

@@ -1,4 +1,4 @@
-/** A CA of the administrator's folder. It hands out only certificates that have passed a real TLS handshake. */
+/** A CA in the `admin` folder. Every certificate that it issues is first tested in a real TLS handshake. */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { resolve } from 'node:path'
@@ -11,32 +11,32 @@ import { type CertificatePair, issue } from '../../../src/server/tls/issue.ts'
 import type { CaFiles, CaName } from './description.ts'
 
 const CA_DAYS = 3650
-/** For machines whose clocks are behind. */
+/** Certificates are backdated for machines whose clocks are behind. */
 export const BACKDATED_MS = 3_600_000
 /** For health checks, and for ports that a container publishes. */
 const LOOPBACK = ['localhost', '127.0.0.1']
 
-export interface Order {
+export interface CertificateRequest {
   readonly name: string
   readonly hosts: readonly string[]
   readonly days: number
-  /** Certificates of this name that begin earlier are revoked. */
+  /** Certificates for this name whose validity starts earlier are revoked. */
   readonly earliestMs: number
 }
 
 export function newCa(name: CaName): Promise<CertificatePair> {
   const commonName = `muster ${name === 'ca' ? 'CA' : 'peer CA'} ${crypto.randomUUID().slice(0, 8)}`
-  const life = { fromMs: Date.now() - BACKDATED_MS, toMs: Date.now() + CA_DAYS * DAY_MS }
-  return issue({ curve: 'P-256', subject: ['commonName', commonName], ...life })
+  const validity = { fromMs: Date.now() - BACKDATED_MS, toMs: Date.now() + CA_DAYS * DAY_MS }
+  return issue({ curve: 'P-256', subject: ['commonName', commonName], ...validity })
 }
 
-export class Authority {
+export class CertificateAuthority {
   readonly name: CaName
   readonly trusted: readonly X509Certificate[]
   readonly signer: X509Certificate
-  /** From the signer to its root. */
+  /** The chain from the signing certificate to its root. */
   readonly chain: readonly X509Certificate[]
-  /** PEM. */
+  /** The private key, in PEM form. */
   readonly key: string
 
   private constructor(name: CaName, trusted: readonly X509Certificate[], signer: X509Certificate, key: string) {
@@ -47,30 +47,38 @@ export class Authority {
     this.key = key
   }
 
-  static async read(name: CaName, folder: string, files: CaFiles): Promise<Authority> {
+  static async read(name: CaName, folder: string, files: CaFiles): Promise<CertificateAuthority> {
     const trusted = await readCertificates({ flag: name, path: resolve(folder, files.cert) })
     const key = await readPrivateKey({ flag: name, path: resolve(folder, files.key) })
     const [signer] = trusted
       .filter((one) => one.checkPrivateKey(key))
       .sort((a, b) => b.validToDate.getTime() - a.validToDate.getTime())
     if (signer === undefined) throw new RangeError(`${files.key} is not the key of any certificate in ${files.cert}`)
-    const authority = new Authority(name, trusted, signer, key.export({ type: 'pkcs8', format: 'pem' }) as string)
+    const authority = new CertificateAuthority(
+      name,
+      trusted,
+      signer,
+      key.export({ type: 'pkcs8', format: 'pem' }) as string,
+    )
     if (!authority.chain.some(isRootCa))
       throw new RangeError(`${files.cert} has an intermediate CA without its root: append the rest of the chain`)
     return authority
   }
 
-  /** PEM of those that sign certificates directly. Undefined: all of them, since none is an intermediate. */
+  /**
+   * The PEM certificates of the CAs that may sign leaf certificates directly. Undefined if there is no intermediate CA, in which case all
+   * may.
+   */
   get issuers(): readonly string[] | undefined {
     const intermediates = this.trusted.filter((one) => !isRootCa(one))
     if (intermediates.length === 0) return undefined
     return this.trusted
-      .filter((one) => one === this.signer || !intermediates.some((below) => isSignedBy(below, one)))
+      .filter((one) => one === this.signer || !intermediates.some((intermediate) => isSignedBy(intermediate, one)))
       .map(String)
   }
 
-  /** Whether a file of `issue` still fulfils the order, and is not due for renewal. */
-  fulfils(pem: string, { hosts, earliestMs }: Order): boolean {
+  /** Whether a PEM file from `issue` still satisfies the request and is not due for renewal. */
+  isUpToDate(pem: string, { hosts, earliestMs }: CertificateRequest): boolean {
     try {
       const leaf = new X509Certificate(pem)
       const expiry = expiryOf([leaf, ...this.chain])
@@ -86,19 +94,19 @@ export class Authority {
         Date.now() < (expiry.isOfCa ? expiry.toMs : expiry.warningMs)
       )
     } catch {
-      // It is damaged, and is replaced.
+      // The file is corrupt and will be replaced.
       return false
     }
   }
 
-  /** The certificate, its intermediates and its key in one file, so that one rename renews them all. @throws RangeError */
-  issue(order: Order): Promise<string> {
-    if (this.name === 'peer-ca') return this.#issue(order)
-    // A CA with name constraints may not sign for loopback.
-    return this.#issue({ ...order, hosts: [...order.hosts, ...LOOPBACK] }).catch(() => this.#issue(order))
+  /** Returns the certificate, its intermediates and its key as one PEM text, so that a single rename renews them all. @throws RangeError */
+  issue(request: CertificateRequest): Promise<string> {
+    if (this.name === 'peer-ca') return this.#issue(request)
+    // A CA with name constraints may be unable to sign for the loopback names, so retry without them.
+    return this.#issue({ ...request, hosts: [...request.hosts, ...LOOPBACK] }).catch(() => this.#issue(request))
   }
 
-  async #issue({ name, hosts, days, earliestMs }: Order): Promise<string> {
+  async #issue({ name, hosts, days, earliestMs }: CertificateRequest): Promise<string> {
     const caEndMs = expiryOf(this.chain)?.toMs ?? 0
     if (caEndMs <= Date.now()) throw new RangeError(`the ${this.name} has expired: run muster init --replace-ca now`)
     const isMutual = this.name === 'peer-ca'
@@ -113,7 +121,7 @@ export class Authority {
       { cert: String(this.signer), key: this.key },
     )
     const pair = { cert: cert + this.chain.slice(0, -1).join(''), key }
-    await shakeHands(pair, this.trusted.map(String), isMutual).catch((error: Error) => {
+    await testHandshake(pair, this.trusted.map(String), isMutual).catch((error: Error) => {
       throw new RangeError(
         `the ${this.name} cannot sign a valid certificate for ${name} (${error.message}): check its extensions and dates`,
       )
@@ -122,18 +130,24 @@ export class Authority {
   }
 }
 
-/** In memory. So OpenSSL judges path lengths, name constraints and purposes, as it will on the members. */
-async function shakeHands(pair: CertificatePair, ca: string[], isMutual: boolean): Promise<void> {
-  const [near, far] = duplexPair()
+/** Runs a TLS handshake in memory, so that OpenSSL checks path lengths, name constraints and key purposes as it will on the members. */
+async function testHandshake(pair: CertificatePair, ca: string[], isMutual: boolean): Promise<void> {
+  const [clientSide, serverSide] = duplexPair()
   const server = createServer({ ...pair, ca, requestCert: isMutual, rejectUnauthorized: false })
   const accepted = Promise.withResolvers<TLSSocket>()
-  server.on('secureConnection', accepted.resolve).on('tlsClientError', accepted.reject).emit('connection', far)
-  const client = connect({ ...pair, ca, socket: near, rejectUnauthorized: true, checkServerIdentity: () => undefined })
+  server.on('secureConnection', accepted.resolve).on('tlsClientError', accepted.reject).emit('connection', serverSide)
+  const client = connect({
+    ...pair,
+    ca,
+    socket: clientSide,
+    rejectUnauthorized: true,
+    checkServerIdentity: () => undefined,
+  })
   try {
     const [, socket] = await Promise.all([once(client, 'secureConnect'), accepted.promise])
     if (isMutual && !socket.authorized) throw new Error(String(socket.authorizationError))
   } finally {
     client.destroy()
-    far.destroy()
+    serverSide.destroy()
   }
 }

@@ -1,4 +1,4 @@
-/** What the commands for configuration share: a client, their exit statuses, and the sentence for a failure. */
+/** Helpers that the configuration commands share: the client, exit statuses, error messages and the confirmation prompt. */
 
 import process from 'node:process'
 import { createInterface } from 'node:readline/promises'
@@ -12,16 +12,16 @@ import { NodeHttpTransport } from '../../../src/client/transport/node-http-trans
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { connectionOf } from '../cli/connection.ts'
-import { EXIT, failureText, say } from '../cli/exit.ts'
+import { EXIT, formatError, printNotice } from '../cli/exit.ts'
 import { print as printText } from '../cli/output.ts'
 
-/** Errors whose cause is a whole sentence: a comparison that failed, history that is gone, members that have to be upgraded. */
-const SENTENCES: ReadonlySet<number> = new Set([101, 401, 600])
+/** API error codes whose cause is a complete message: a failed comparison, cleared history, and members that need an upgrade. */
+const SELF_EXPLANATORY_CODES: ReadonlySet<number> = new Set([101, 401, 600])
 
 /** The exit status for a rollout that has stopped. */
 export const ROLLOUT_FAILED = 5
 
-/** Does the work with a client of the cluster, and sets the exit status. */
+/** Runs `work` with a cluster client and sets the exit status. */
 export async function withClient(
   command: Command,
   work: (client: ClusterClient, options: ClientOptions) => Promise<number>,
@@ -32,22 +32,22 @@ export async function withClient(
     process.exitCode = await work(client, options)
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    say(error instanceof ApiError && SENTENCES.has(error.code) ? error.reason : failureText(error))
+    printNotice(error instanceof ApiError && SELF_EXPLANATORY_CODES.has(error.code) ? error.reason : formatError(error))
     if (error instanceof ClientError && !error.definite)
-      say(
+      printNotice(
         `it is not known whether the change was made${error instanceof ApiError && error.code === 0 ? '' : '; muster history shows it'}`,
       )
     process.exitCode = isConflict(error) ? EXIT.refused : EXIT.failed
   }
 }
 
-/** Whether it failed because the keys have changed meanwhile. */
+/** Whether the error was caused by a concurrent change to the keys. */
 export function isConflict(error: unknown): boolean {
   if (error instanceof ConfigError) return error.code === 'MUSTER_CONFIG_CHANGED'
   return error instanceof ApiError && error.code === 101
 }
 
-export function print(lines: readonly string[]): void {
+export function printLines(lines: readonly string[]): void {
   if (lines.length > 0) printText(lines.join('\n'))
 }
 
@@ -55,24 +55,24 @@ export function historyCommand(path: string): string {
   return commandLine(['muster', 'history', path])
 }
 
-export function counted(count: number, noun: string): string {
+export function pluralize(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`
 }
 
-/** Whether somebody is there to be asked. */
-export function canAsk(): boolean {
+/** Whether standard input and output are a terminal, so that the user can be prompted. */
+export function isInteractive(): boolean {
   return isatty(0) && isatty(1)
 }
 
-/** After a no it says that nothing was written. */
-export async function agrees(question: string): Promise<boolean> {
+/** Prompts for yes or no. On no, it prints that nothing was written. */
+export async function confirm(question: string): Promise<boolean> {
   using lines = createInterface({ input: process.stdin, output: process.stdout })
   if (/^y(es)?$/i.test((await lines.question(`${printable(question)} [y/N] `).catch(() => '')).trim())) return true
-  say('nothing was written')
+  printNotice('nothing was written')
   return false
 }
 
 /** @param time RFC 3339, in UTC. */
-export function timeText(time: string): string {
+export function formatTime(time: string): string {
   return time.replace(/T(.{8}).*/, ' $1 UTC')
 }
