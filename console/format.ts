@@ -1,7 +1,7 @@
-/** Numbers, times and durations: every page writes them this way. */
+/** Formats numbers, times and durations for all pages. */
 
 const NUMBER = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
-const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
+const INTEGER = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
 const LIST = new Intl.ListFormat('en-GB')
 const BYTE_UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
 const UNITS = [
@@ -11,55 +11,55 @@ const UNITS = [
   ['s', 1],
 ] as const
 
-/** What is not known. */
+/** The placeholder for an unknown value. */
 export const UNKNOWN = '–'
 
-type Maybe = number | null | undefined
+type MaybeNumber = number | null | undefined
 
-export function whole(value: Maybe): string {
-  return typeof value === 'number' ? WHOLE.format(value) : UNKNOWN
+export function formatInteger(value: MaybeNumber): string {
+  return typeof value === 'number' ? INTEGER.format(value) : UNKNOWN
 }
 
-export function number(value: Maybe): string {
+export function formatNumber(value: MaybeNumber): string {
   if (typeof value !== 'number') return UNKNOWN
-  return value >= 1000 ? WHOLE.format(value) : NUMBER.format(value)
+  return value >= 1000 ? INTEGER.format(value) : NUMBER.format(value)
 }
 
-export function bytes(value: Maybe): string {
+export function formatBytes(value: MaybeNumber): string {
   if (typeof value !== 'number') return UNKNOWN
   const unit = Math.min(BYTE_UNITS.length - 1, value < 1 ? 0 : Math.floor(Math.log10(value) / 3))
   return `${NUMBER.format(value / 1000 ** unit)} ${BYTE_UNITS[unit]}`
 }
 
-export function milliseconds(value: Maybe): string {
+export function formatMs(value: MaybeNumber): string {
   return typeof value === 'number' ? `${NUMBER.format(value)} ms` : UNKNOWN
 }
 
-export function percent(value: Maybe): string {
+export function formatPercent(value: MaybeNumber): string {
   return typeof value === 'number' ? `${NUMBER.format(value * 100)} %` : UNKNOWN
 }
 
-/** `2027-03-09 14:05:00`, in the browser's time zone. @param time Milliseconds since 1970, or ISO 8601. */
-export function moment(time: Maybe | string): string {
+/** Formats a time as `2027-03-09 14:05:00` in the browser's time zone. @param time Milliseconds since 1970, or ISO 8601. */
+export function formatDateTime(time: MaybeNumber | string): string {
   const date = new Date(time ?? Number.NaN)
   const local = new Date(date.getTime() - date.getTimezoneOffset() * 60_000)
   return Number.isNaN(local.getTime()) ? UNKNOWN : local.toISOString().slice(0, -'.000Z'.length).replace('T', ' ')
 }
 
-/** The two largest units: `3 d 4 h`, `1 min 5 s`. */
-export function duration(seconds: number): string {
+/** Formats a duration with its two largest units, such as `3 d 4 h` or `1 min 5 s`. */
+export function formatDuration(seconds: number): string {
   const first = UNITS.findIndex(([, length]) => seconds >= length)
   if (first < 0) return '0 s'
-  let left = seconds
+  let remaining = seconds
   const parts = UNITS.slice(first, first + 2).flatMap(([unit, length]) => {
-    const count = Math.floor(left / length)
-    left %= length
+    const count = Math.floor(remaining / length)
+    remaining %= length
     return count > 0 ? [`${count} ${unit}`] : []
   })
   return parts.join(' ')
 }
 
 /** `a`, `a and b`, `a, b and c`. */
-export function list(items: readonly string[]): string {
+export function formatList(items: readonly string[]): string {
   return LIST.format(items)
 }

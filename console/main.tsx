@@ -1,12 +1,12 @@
-/** Where the console begins: the shell, in the page's one element. */
+/** The console's entry point. It loads the settings and renders the shell into the page. */
 import { render } from 'preact'
 import { Shell } from './shell.tsx'
 import { listenForShortcuts } from './shortcuts.ts'
-import { start } from './state.ts'
+import { loadSettings } from './state.ts'
 
 const root = document.getElementById('console')
 if (root === null) throw new Error('index.html has no element for the console')
-await start()
+await loadSettings()
 listenForShortcuts()
 root.replaceChildren()
 render(<Shell />, root)

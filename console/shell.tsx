@@ -1,21 +1,20 @@
 /**
- * The frame around every page: where one can go, which cluster is shown, who is logged in.
+ * The layout around every page: the navigation, the cluster selector and the login status.
  *
- * Owns: the list of pages, each of which is loaded when it is first opened, and that one which fails leaves the frame standing. Leaves to
- * others: what is on them (`pages/`).
+ * Each page in `pages/` is loaded when it is first opened, and runs inside an error boundary so that its failure does not break the layout.
  */
 import { signal, useSignal, useSignalEffect } from '@preact/signals'
 import { Component, type ComponentChildren, type ComponentType } from 'preact'
-import { askJson, setLoginOffer } from './api/http.ts'
-import { endWaiting, LoginDialog, offerLogin, waiting } from './parts/login.tsx'
+import { fetchJson, setLoginPrompt } from './api/http.ts'
+import { finishLoginPrompt, LoginDialog, pendingLogin, promptForLogin } from './parts/login.tsx'
 import { Notice } from './parts/notice.tsx'
 import { isStale, StaleWarning } from './parts/stale.tsx'
-import { cluster, clusters, hrefOf, isReadOnly, logins, logOut, page, user } from './state.ts'
+import { cluster, clusters, hrefOf, isReadOnly, loginVersion, logOut, page, user } from './state.ts'
 
 interface PageEntry {
   readonly name: string
   readonly title: string
-  /** The page that leads to it, if the navigation does not. It has that page's styles. */
+  /** For a page that is not in the navigation, the page that links to it. It uses that page's styles. */
   readonly parent?: string
   load(): Promise<ComponentType>
 }
@@ -34,49 +33,49 @@ const PAGES: readonly PageEntry[] = [
   { name: 'live', title: 'Live', load: async () => (await import('./pages/live/page.tsx')).LivePage },
   { name: 'users', title: 'Users', load: async () => (await import('./pages/users/page.tsx')).UsersPage },
 ]
-const FIRST = PAGES[0] as PageEntry
+const DEFAULT_PAGE = PAGES[0] as PageEntry
 
-/** Counts up when the page has to begin anew, for somebody else looks at it. */
-const beginnings = signal(0)
+/** Incremented to remount the current page after a different user has logged in. */
+const remountCount = signal(0)
 
-setLoginOffer(offerLogin)
+setLoginPrompt(promptForLogin)
 
 export function Shell() {
-  const shown = useSignal<{ readonly entry: PageEntry; readonly Page: ComponentType } | undefined>(undefined)
+  const loadedPage = useSignal<{ readonly entry: PageEntry; readonly Page: ComponentType } | undefined>(undefined)
   const problem = useSignal('')
   useSignalEffect(() => {
-    const entry = PAGES.find(({ name }) => name === page.value) ?? FIRST
+    const entry = PAGES.find(({ name }) => name === page.value) ?? DEFAULT_PAGE
     document.title = `${entry.title} · ${cluster.value.name || 'muster'}`
-    // Pages may arrive in another order than they were asked for.
-    let isWanted = true
+    // Pages may finish loading in a different order than they were requested in.
+    let isCurrent = true
     entry.load().then(
       (Page) => {
-        if (!isWanted) return
-        shown.value = { entry, Page }
+        if (!isCurrent) return
+        loadedPage.value = { entry, Page }
         problem.value = ''
       },
       (error: unknown) => {
-        if (isWanted) problem.value = `This page could not be loaded: ${messageOf(error)}. Reload to try again.`
+        if (isCurrent) problem.value = `This page could not be loaded: ${messageOf(error)}. Reload to try again.`
       },
     )
     return () => {
-      isWanted = false
+      isCurrent = false
     }
   })
-  const current = shown.value
+  const current = loadedPage.value
   const section = current?.entry.parent ?? current?.entry.name
   return (
     <>
-      {/* No link: the address after # says which page is open. */}
+      {/* This is a button instead of a link, because the URL fragment selects the page. */}
       <button type="button" class="skip" onClick={() => document.getElementById('main')?.focus()}>
         Skip to content
       </button>
       <header class="top">
-        <a class="brand" href={hrefOf(FIRST.name)}>
+        <a class="brand" href={hrefOf(DEFAULT_PAGE.name)}>
           <img src="icon.svg" alt="" width="24" height="24" />
           <span>muster</span>
         </a>
-        {clusters.value.length > 1 && <ClusterChoice />}
+        {clusters.value.length > 1 && <ClusterSelect />}
         <nav aria-label="Pages">
           {PAGES.filter(({ parent }) => parent === undefined).map(({ name, title }) => (
             <a key={name} href={hrefOf(name)} aria-current={section === name ? 'page' : undefined}>
@@ -84,40 +83,41 @@ export function Shell() {
             </a>
           ))}
         </nav>
-        <Who />
+        <LoginStatus />
       </header>
       <StaleWarning />
       <main id="main" data-page={section} data-stale={isStale.value ? '' : undefined} tabIndex={-1}>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
         {current !== undefined && (
-          <Fence key={`${cluster.value.base} ${current.entry.name} ${beginnings.value}`}>
+          <ErrorBoundary key={`${cluster.value.base} ${current.entry.name} ${remountCount.value}`}>
             <current.Page />
-          </Fence>
+          </ErrorBoundary>
         )}
       </main>
     </>
   )
 }
 
-/** Who is logged in, and the way in and out. A cluster that asks nobody who they are has neither. */
-function Who() {
-  const isAsked = useSignal(false)
-  const hasUsers = useSignal(false)
+/** Shows the logged-in user and the login or logout button. Shows neither if the cluster has auth disabled. */
+function LoginStatus() {
+  const isLoginOpen = useSignal(false)
+  const isAuthEnabled = useSignal(false)
   useSignalEffect(() => {
-    logins.value
-    const of = cluster.value
-    askJson<{ readonly enabled: boolean }>(of, 'v2/auth/enable').then(
+    loginVersion.value
+    const currentCluster = cluster.value
+    fetchJson<{ readonly enabled: boolean }>(currentCluster, 'v2/auth/enable').then(
       ({ enabled }) => {
-        if (of === cluster.peek()) hasUsers.value = enabled
+        if (currentCluster === cluster.peek()) isAuthEnabled.value = enabled
       },
       () => {},
     )
   })
   const close = (): void => {
-    // Where requests waited for the login the page goes on; else it shows what a guest may see, and begins anew.
-    if (waiting.value === undefined && user.value !== undefined) beginnings.value += 1
-    isAsked.value = false
-    endWaiting()
+    // If requests were waiting for the login, the page continues with them. Otherwise it still shows the guest's data and must be
+    // remounted.
+    if (pendingLogin.value === undefined && user.value !== undefined) remountCount.value += 1
+    isLoginOpen.value = false
+    finishLoginPrompt()
   }
   return (
     <div class="who">
@@ -127,23 +127,23 @@ function Who() {
           <span class="user">{user.value}</span>· log out
         </button>
       )}
-      {user.value === undefined && hasUsers.value && (
+      {user.value === undefined && isAuthEnabled.value && (
         <button
           type="button"
           class="plain"
           onClick={() => {
-            isAsked.value = true
+            isLoginOpen.value = true
           }}
         >
           Log in
         </button>
       )}
-      {(isAsked.value || waiting.value !== undefined) && <LoginDialog onClose={close} />}
+      {(isLoginOpen.value || pendingLogin.value !== undefined) && <LoginDialog onClose={close} />}
     </div>
   )
 }
 
-function ClusterChoice() {
+function ClusterSelect() {
   return (
     <select
       aria-label="Cluster"
@@ -163,8 +163,8 @@ function ClusterChoice() {
   )
 }
 
-/** Keeps the failure of a page to itself. */
-class Fence extends Component<{ readonly children: ComponentChildren }, { readonly problem: string }> {
+/** Shows an error message in place of a page that has thrown. */
+class ErrorBoundary extends Component<{ readonly children: ComponentChildren }, { readonly problem: string }> {
   override state = { problem: '' }
 
   override componentDidCatch(error: unknown): void {
@@ -187,7 +187,7 @@ class Fence extends Component<{ readonly children: ComponentChildren }, { readon
   }
 }
 
-/** What went wrong, without a full stop. */
+/** The error's message without its final full stop. */
 function messageOf(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replace(/\.$/, '')
 }

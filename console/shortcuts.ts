@@ -1,22 +1,22 @@
-/** The keys that work on every page: Ctrl+S or Cmd+S saves, and `/` searches. */
+/** Keyboard shortcuts for every page: Ctrl+S or Cmd+S saves, and `/` searches. */
 import { signal } from '@preact/signals'
 import { hrefOf } from './state.ts'
 
-/** For the button that the shortcut presses. Buttons that delete never have it. */
-export const SAVES = { 'aria-keyshortcuts': 'Control+S Meta+S', title: 'Ctrl+S' } as const
+/** Props that mark the button which the save shortcut clicks. Never use them on a button that deletes. */
+export const SAVE_SHORTCUT_PROPS = { 'aria-keyshortcuts': 'Control+S Meta+S', title: 'Ctrl+S' } as const
 
-/** `/` was pressed on a page without a search field: Keys takes the focus into its own when it opens. */
-export const wantsSearch = signal(false)
+/** Set when `/` is pressed on a page without a search field. The Keys page then focuses its search field when it opens. */
+export const shouldFocusSearch = signal(false)
 
 export function listenForShortcuts(): void {
-  // Before the tree and the editor, which take keys for themselves.
-  addEventListener('keydown', press, { capture: true })
+  // Use the capture phase, because the tree and the editor consume key events.
+  addEventListener('keydown', handleKeyDown, { capture: true })
 }
 
-function press(event: KeyboardEvent): void {
+function handleKeyDown(event: KeyboardEvent): void {
   const dialog = document.querySelector('dialog[open]')
   const isCommand = (event.ctrlKey || event.metaKey) && !event.altKey
-  // A browser that fills in a form sends this event without a key.
+  // A browser's form autofill sends this event without a key.
   if (isCommand && !event.shiftKey && event.key?.toLowerCase() === 's') {
     const button = (dialog ?? document).querySelector<HTMLElement>('button[aria-keyshortcuts]')
     if (button === null) return
@@ -25,14 +25,14 @@ function press(event: KeyboardEvent): void {
   } else if (event.key === '/' && !isCommand && dialog === null && !isTyping(event)) {
     event.preventDefault()
     event.stopPropagation()
-    search()
+    focusSearch()
   }
 }
 
-function search(): void {
+function focusSearch(): void {
   const field = document.querySelector<HTMLInputElement>('main input[type="search"]')
   if (field === null) {
-    wantsSearch.value = true
+    shouldFocusSearch.value = true
     location.hash = hrefOf('keys')
     return
   }

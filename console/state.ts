@@ -1,75 +1,75 @@
 /**
- * What all pages share: the clusters, the one that is shown, the page that is open, and whether anything may be changed.
+ * State shared by all pages: the list of clusters, the selected cluster, the open page, and the read-only flag.
  *
- * Owns: the address after `#`, which is `#/PAGE/REST`, and with several clusters `#CLUSTER/PAGE/REST`.
+ * The route is in the URL fragment: `#/PAGE/REST`, or `#CLUSTER/PAGE/REST` with several clusters.
  */
 import { computed, signal } from '@preact/signals'
-import { type Cluster, loginOf, setLogin, userIn } from './api/http.ts'
+import { type ClusterTarget, loginOf, setLogin, userNameOf } from './api/http.ts'
 
-interface Settings {
+interface ConsoleSettings {
   readonly mode: 'on' | 'read-only'
-  /** Undefined: the cluster of the member that serves the console. Bases are relative to the console's own address. */
-  readonly clusters?: readonly Cluster[]
+  /** If undefined, the console shows the cluster of the member that serves it. Each `base` is relative to the console's URL. */
+  readonly clusters?: readonly ClusterTarget[]
 }
 
-const HERE: Cluster = { name: '', base: new URL('../../', document.baseURI).pathname }
+const LOCAL_CLUSTER: ClusterTarget = { name: '', base: new URL('../../', document.baseURI).pathname }
 
-export const clusters = signal<readonly Cluster[]>([HERE])
+export const clusters = signal<readonly ClusterTarget[]>([LOCAL_CLUSTER])
 export const isReadOnly = signal(false)
 const hash = signal(location.hash)
 addEventListener('hashchange', () => {
   hash.value = location.hash
 })
 
-/** Counts up at each login and logout: whoever shows what only some may see looks again. */
-export const logins = signal(0)
+/** Incremented at each login and logout, so that components which depend on permissions reload their data. */
+export const loginVersion = signal(0)
 
-const parts = computed(() => {
-  const [name = '', page = '', ...rest] = hash.value.slice(1).split('/').map(decoded)
+const route = computed(() => {
+  const [name = '', page = '', ...rest] = hash.value.slice(1).split('/').map(decodeSegment)
   return { name, page, rest }
 })
 
 export const cluster = computed(
-  () => clusters.value.find(({ name }) => name === parts.value.name) ?? clusters.value[0] ?? HERE,
+  () => clusters.value.find(({ name }) => name === route.value.name) ?? clusters.value[0] ?? LOCAL_CLUSTER,
 )
-/** The page's name; empty: the first. */
-export const page = computed(() => parts.value.page)
-/** What follows the page in the address, for the page itself: names of a path, say. */
-export const rest = computed(() => parts.value.rest)
-/** Who is logged in; undefined: nobody. */
+/** The name of the open page. Empty for the default page. */
+export const page = computed(() => route.value.page)
+/** The route segments after the page name, such as the segments of a key's path. */
+export const routeSegments = computed(() => route.value.rest)
+/** The name of the logged-in user, or undefined for a guest. */
 export const user = computed(() => {
-  logins.value
+  loginVersion.value
   const login = loginOf(cluster.value)
-  return login === undefined ? undefined : userIn(login)
+  return login === undefined ? undefined : userNameOf(login)
 })
 
 export function logIn(login: string | undefined): void {
   setLogin(cluster.value, login)
-  logins.value += 1
+  loginVersion.value += 1
 }
 
-/** Forgets the login, and all that was seen with it: only a page that begins anew is sure to have kept nothing. */
+/** Clears the login and reloads the page, which is the only sure way to discard all data loaded with that login. */
 export function logOut(): void {
   logIn(undefined)
   location.reload()
 }
 
-/** The address of a page, for links. */
-export function hrefOf(page: string, rest: readonly string[] = [], of: Cluster = cluster.value): string {
-  return `#${[of.name, page, ...rest].map(encodeURIComponent).join('/')}`
+/** Builds the link to a page. */
+export function hrefOf(page: string, rest: readonly string[] = [], target: ClusterTarget = cluster.value): string {
+  return `#${[target.name, page, ...rest].map(encodeURIComponent).join('/')}`
 }
 
-/** Asks the server how the console is set up. */
-export async function start(): Promise<void> {
+/** Loads the console's settings from the server. */
+export async function loadSettings(): Promise<void> {
   const response = await fetch('settings.json', { cache: 'no-store' })
-  const settings = (await response.json()) as Settings
+  const settings = (await response.json()) as ConsoleSettings
   isReadOnly.value = settings.mode === 'read-only'
   if (settings.clusters === undefined) return
   clusters.value = settings.clusters.map(({ name, base }) => ({ name, base: new URL(base, document.baseURI).pathname }))
 }
 
-/** As it stands where somebody typed a percent sign that escapes nothing. */
-function decoded(part: string): string {
+/** Decodes a URL segment. A segment with an invalid percent escape is returned unchanged. */
+function decodeSegment(part: string): string {
   try {
     return decodeURIComponent(part)
   } catch {

@@ -1,23 +1,22 @@
 /**
- * Transactions, the history with its authors, and taking a change back. etcd lacks these.
- *
- * Owns: their shapes, and telling a server that lacks them from one that refuses.
+ * API calls for transactions, the history with authors, and reverts. etcd lacks these endpoints, so this module also distinguishes an
+ * unsupported endpoint from a refused request.
  */
-import { ApiError, askJson, type Cluster } from './http.ts'
+import { type ClusterTarget, fetchJson, HttpApiError } from './http.ts'
 import type { KeyEvent } from './keys.ts'
 
-/** Of one transaction. */
+/** The maximum number of changes in one transaction. */
 export const CHANGES_MAX = 10_000
 const UPGRADE_REQUIRED = 600
 
-export interface Condition {
+export interface TxnCondition {
   readonly key: string
   readonly prevExist?: boolean
   readonly prevIndex?: number
   readonly unchangedSince?: number
 }
 
-export interface Change {
+export interface TxnChange {
   readonly action: 'set' | 'delete'
   readonly key: string
   readonly value?: string | undefined
@@ -28,54 +27,62 @@ export interface Change {
   readonly prevIndex?: number
 }
 
-/** What taking a change back would do to a key. */
-export interface Planned extends Pick<Change, 'action' | 'key' | 'value' | 'dir'> {
+/** The change that a revert would make to a key. */
+export interface PlannedChange extends Pick<TxnChange, 'action' | 'key' | 'value' | 'dir'> {
   readonly prevValue?: string
 }
 
-export interface HistoryPage {
+export interface HistoryResponse {
   /** Newest first. */
   readonly events: readonly KeyEvent[]
   readonly more: boolean
 }
 
-/** Whether an error says that the server has none of this. */
-export function isUnknownHere(error: unknown): boolean {
-  return error instanceof ApiError && error.code === 0 && (error.status === 404 || error.status === 405)
+/** Whether an error indicates that the server does not have the endpoint. */
+export function isUnsupported(error: unknown): boolean {
+  return error instanceof HttpApiError && error.code === 0 && (error.status === 404 || error.status === 405)
 }
 
-/** False: it cannot be one transaction here, and nothing was written. @throws ApiError */
+/**
+ * Applies the changes in one transaction. Returns false, with nothing written, if the server does not support transactions or this one is
+ * too large. @throws ApiError
+ */
 export async function transact(
-  cluster: Cluster,
-  conditions: readonly Condition[],
-  changes: readonly Change[],
+  cluster: ClusterTarget,
+  conditions: readonly TxnCondition[],
+  changes: readonly TxnChange[],
   note: string,
 ): Promise<boolean> {
   if (changes.length > CHANGES_MAX) return false
   try {
-    await askJson(cluster, 'muster/v1/txn', {
+    await fetchJson(cluster, 'muster/v1/txn', {
       method: 'POST',
       json: { conditions, changes, note: note.slice(0, 1000).toWellFormed() },
     })
     return true
   } catch (error) {
     if (
-      isUnknownHere(error) ||
-      (error instanceof ApiError && (error.code === UPGRADE_REQUIRED || error.status === 413))
+      isUnsupported(error) ||
+      (error instanceof HttpApiError && (error.code === UPGRADE_REQUIRED || error.status === 413))
     )
       return false
     throw error
   }
 }
 
-export function readHistory(cluster: Cluster, key: string, limit: number, signal: AbortSignal): Promise<HistoryPage> {
-  return askJson(cluster, `muster/v1/history?${new URLSearchParams({ key, limit: `${limit}` })}`, { signal })
+export function readHistory(
+  cluster: ClusterTarget,
+  key: string,
+  limit: number,
+  signal: AbortSignal,
+): Promise<HistoryResponse> {
+  return fetchJson(cluster, `muster/v1/history?${new URLSearchParams({ key, limit: `${limit}` })}`, { signal })
 }
 
-export async function planRevert(cluster: Cluster, index: number): Promise<readonly Planned[]> {
+export async function planRevert(cluster: ClusterTarget, index: number): Promise<readonly PlannedChange[]> {
   const json = { index, dryRun: true }
   return (
-    await askJson<{ readonly changes: readonly Planned[] }>(cluster, 'muster/v1/revert', {
+    await fetchJson<{ readonly changes: readonly PlannedChange[] }>(cluster, 'muster/v1/revert', {
       method: 'POST',
       json,
       isDryRun: true,
@@ -83,6 +90,6 @@ export async function planRevert(cluster: Cluster, index: number): Promise<reado
   ).changes
 }
 
-export async function revert(cluster: Cluster, index: number): Promise<void> {
-  await askJson(cluster, 'muster/v1/revert', { method: 'POST', json: { index } })
+export async function revert(cluster: ClusterTarget, index: number): Promise<void> {
+  await fetchJson(cluster, 'muster/v1/revert', { method: 'POST', json: { index } })
 }

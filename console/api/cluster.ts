@@ -1,12 +1,11 @@
 /**
- * All members of a cluster, and changing who they are.
- *
- * Owns: the shapes of `/muster/v1/cluster` and of the members as pages use them. Leaves to others: errors and logins (`http.ts`).
+ * API calls and response types for the cluster's status (`/muster/v1/cluster`) and for membership changes. `http.ts` handles errors and
+ * logins.
  */
-import { ApiError, askJson, type Cluster, open } from './http.ts'
+import { type ClusterTarget, fetchApi, fetchJson, HttpApiError } from './http.ts'
 
-/** What members measure. Times are milliseconds, rates are by second, `processor` is 1 for a whole core. */
-export type FigureName =
+/** The metrics that members report. Times are in milliseconds and rates are per second. `processor` is CPU usage, where 1 is a whole core. */
+export type MemberMetricName =
   | 'reads'
   | 'writes'
   | 'requestMs'
@@ -20,22 +19,22 @@ export type FigureName =
   | 'syncs'
   | 'syncMs'
 
-export interface Figures {
+export interface MetricSeries {
   /** Wall time of the first sample. */
   readonly fromMs: number
   readonly everyMs: number
-  readonly values: Readonly<Record<FigureName, readonly (number | null)[]>>
+  readonly values: Readonly<Record<MemberMetricName, readonly (number | null)[]>>
 }
 
-export interface Listed {
+export interface ListedMember {
   readonly id: string
   readonly name: string
   readonly peerURLs: readonly string[]
   readonly clientURLs: readonly string[]
 }
 
-/** What a member says of itself. */
-export interface State {
+/** The state that a member reports about itself. */
+export interface ReportedState {
   readonly role: 'leader' | 'follower' | 'candidate' | 'preCandidate'
   readonly term: number
   readonly storeIndex: number
@@ -45,78 +44,81 @@ export interface State {
   readonly diskBytes: number | null
   readonly diskFreeBytes: number | null
   readonly alarms: readonly { readonly code: string; readonly text: string }[]
-  /** Why it does not serve clients yet. */
+  /** The reason why the member does not serve clients yet, or null. */
   readonly starting: string | null
-  readonly now: Readonly<Record<FigureName, number | null>>
-  readonly figures: Figures
+  readonly now: Readonly<Record<MemberMetricName, number | null>>
+  readonly figures: MetricSeries
 }
 
-/** A member as the one that was asked knows it. Its state is missing when it has never answered, and old when it does not answer now. */
-export interface ClusterMember extends Listed, Partial<State> {
+/**
+ * A member as seen by the member that handled the request. `answers` is `now` if it is reachable and `silent` if not. Its state is missing
+ * if it has never replied, and stale while it is unreachable.
+ */
+export interface ClusterMember extends ListedMember, Partial<ReportedState> {
   readonly isLearner: boolean
   readonly answers: 'now' | 'silent'
-  /** When it answered last. */
+  /** The time of the member's last reply. */
   readonly heardMs: number | null
-  /** Why there is no connection to it. */
+  /** The reason why the member cannot be reached. */
   readonly problem?: string | null
-  /** Entries of the log that the leader has and it lacks. */
+  /** The number of log entries by which the member lags behind the leader. */
   readonly behind: number | null
 }
 
-export interface ClusterReport {
+export interface ClusterOverview {
   readonly clusterId: string
-  /** The member that asked the others. */
+  /** The id of the member that handled the request and queried the others. */
   readonly asked: string
   readonly wallMs: number
   readonly leader: string | null
   readonly leaderSinceMs: number | null
-  /** What all members must be started with alike. */
+  /** The Raft timeouts, which must be the same on all members. */
   readonly heartbeatMs: number
   readonly electionMs: number
   readonly members: readonly ClusterMember[]
 }
 
-/** @param sinceMs Figures after this time. @returns undefined where the server is no muster, or an old one. */
+/** @param sinceMs Only metric samples after this time are returned. @returns undefined if the server is not muster, or is too old. */
 export async function getCluster(
-  cluster: Cluster,
+  cluster: ClusterTarget,
   sinceMs: number,
   signal: AbortSignal,
-): Promise<ClusterReport | undefined> {
+): Promise<ClusterOverview | undefined> {
   try {
-    const report = await askJson<ClusterReport>(cluster, `muster/v1/cluster?since=${sinceMs}`, { signal })
+    const report = await fetchJson<ClusterOverview>(cluster, `muster/v1/cluster?since=${sinceMs}`, { signal })
     return { ...report, members: report.members.toSorted(byName) }
   } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return undefined
+    if (error instanceof HttpApiError && error.status === 404) return undefined
     throw error
   }
 }
 
-/** Those without a name have not started yet: they come last. */
-function byName(a: Listed, b: Listed): number {
+/** Sorts by name. Members without a name have not started yet and come last. */
+function byName(a: ListedMember, b: ListedMember): number {
   return Number(a.name === '') - Number(b.name === '') || a.name.localeCompare(b.name, 'en', { numeric: true })
 }
 
-/** Lets another member lead, if `from` leads. @returns who leads now. */
-export async function handOver(cluster: Cluster, from: string): Promise<string> {
-  const { leader } = await askJson<{ readonly leader: string }>(cluster, 'muster/v1/leader', {
+/** Transfers leadership to another member if `from` is the leader. @returns The id of the current leader. */
+export async function transferLeadership(cluster: ClusterTarget, from: string): Promise<string> {
+  const { leader } = await fetchJson<{ readonly leader: string }>(cluster, 'muster/v1/leader', {
     method: 'POST',
     json: { from },
   })
   return leader
 }
 
-export function addMember(cluster: Cluster, peerUrl: string): Promise<Listed> {
-  return askJson(cluster, 'v2/members', { method: 'POST', json: { peerURLs: [peerUrl] } })
+export function addMember(cluster: ClusterTarget, peerUrl: string): Promise<ListedMember> {
+  return fetchJson(cluster, 'v2/members', { method: 'POST', json: { peerURLs: [peerUrl] } })
 }
 
-export async function removeMember(cluster: Cluster, id: string): Promise<void> {
-  await open(cluster, `v2/members/${id}`, { method: 'DELETE' })
+export async function removeMember(cluster: ClusterTarget, id: string): Promise<void> {
+  await fetchApi(cluster, `v2/members/${id}`, { method: 'DELETE' })
 }
 
-/** What every etcd v2 tells: less, and of the server itself alone. */
+/** The status that any etcd v2 server provides. It has less detail, and covers only that server's view. */
 export interface EtcdReport {
   readonly version: string
-  readonly members: readonly Listed[]
+  readonly members: readonly ListedMember[]
   readonly self: {
     readonly id: string
     readonly state: string
@@ -125,24 +127,24 @@ export interface EtcdReport {
     readonly recvAppendRequestCnt: number
     readonly sendAppendRequestCnt: number
   }
-  /** By id, where the server leads. Times are seconds. */
-  readonly followers: Readonly<Record<string, Follower>>
+  /** Statistics by follower id, if the server is the leader. Times are in seconds. */
+  readonly followers: Readonly<Record<string, EtcdFollowerStats>>
 }
 
-export interface Follower {
+export interface EtcdFollowerStats {
   readonly latency: { readonly current: number; readonly average: number; readonly maximum: number }
   readonly counts: { readonly fail: number; readonly success: number }
 }
 
-export async function getEtcd(cluster: Cluster, signal: AbortSignal): Promise<EtcdReport> {
+export async function getEtcdReport(cluster: ClusterTarget, signal: AbortSignal): Promise<EtcdReport> {
   const [version, { members }, self, leader] = await Promise.all([
-    askJson<{ readonly etcdserver: string }>(cluster, 'version', { signal }),
-    askJson<{ readonly members: readonly Listed[] }>(cluster, 'v2/members', { signal }),
-    askJson<EtcdReport['self']>(cluster, 'v2/stats/self', { signal }),
-    askJson<{ readonly followers: EtcdReport['followers'] }>(cluster, 'v2/stats/leader', { signal }).catch(
+    fetchJson<{ readonly etcdserver: string }>(cluster, 'version', { signal }),
+    fetchJson<{ readonly members: readonly ListedMember[] }>(cluster, 'v2/members', { signal }),
+    fetchJson<EtcdReport['self']>(cluster, 'v2/stats/self', { signal }),
+    fetchJson<{ readonly followers: EtcdReport['followers'] }>(cluster, 'v2/stats/leader', { signal }).catch(
       (error: unknown) => {
-        // Only the leader knows how its followers are.
-        if (error instanceof ApiError && error.status !== 0) return { followers: {} }
+        // Only the leader has follower statistics.
+        if (error instanceof HttpApiError && error.status !== 0) return { followers: {} }
         throw error
       },
     ),

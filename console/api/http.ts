@@ -1,48 +1,48 @@
 /**
- * Requests to a member, as any client makes them: the console has no door of its own.
+ * Sends HTTP requests to a member. The console uses the same public API as any other client.
  *
- * Owns: where a cluster is, who is logged in, waiting for a login where one is missing, and what an error says. Leaves to others: what
- * is asked (`keys.ts`, the pages), the question for a login (`parts/login.tsx`).
+ * This module stores the login, waits for one when a request needs it, and converts error responses. The login dialog is in
+ * `parts/login.tsx`.
  */
 
 /** A cluster that the console shows. */
-export interface Cluster {
+export interface ClusterTarget {
   readonly name: string
-  /** What stands before the paths of the API: `/` for the member that serves the console. Ends with a slash. */
+  /** The prefix of all API paths, ending with a slash. It is `/` for the member that serves the console. */
   readonly base: string
 }
 
-/** `USER:PASSWORD` of a cluster; undefined: nobody is logged in. Kept by the tab alone, and gone with it. */
-export function loginOf(cluster: Cluster): string | undefined {
+/** The `USER:PASSWORD` login for a cluster, or undefined for a guest. It is kept in session storage and lost when the tab closes. */
+export function loginOf(cluster: ClusterTarget): string | undefined {
   return sessionStorage.getItem(`muster login ${cluster.base}`) ?? undefined
 }
 
-export function setLogin(cluster: Cluster, login: string | undefined): void {
+export function setLogin(cluster: ClusterTarget, login: string | undefined): void {
   if (login === undefined) sessionStorage.removeItem(`muster login ${cluster.base}`)
   else sessionStorage.setItem(`muster login ${cluster.base}`, login)
 }
 
-/** Asks the user to log in. Resolves to whether there is a login then. @param path What was refused without one. */
-export type LoginOffer = (cluster: Cluster, path: string) => Promise<boolean>
+/** Prompts the user to log in, and resolves to whether the user did. @param path The request that was refused without a login. */
+export type LoginPrompt = (cluster: ClusterTarget, path: string) => Promise<boolean>
 
-let offerLogin: LoginOffer = async () => false
+let promptLogin: LoginPrompt = async () => false
 
-/** Says who asks for a login when a request needs one: the frame, which has the dialog. */
-export function setLoginOffer(offer: LoginOffer): void {
-  offerLogin = offer
+/** Sets the function that prompts for a login when a request needs one. The shell provides it. */
+export function setLoginPrompt(prompt: LoginPrompt): void {
+  promptLogin = prompt
 }
 
-/** What a server says instead of what was asked for. */
-export class ApiError extends Error {
-  /** Of HTTP; 0: no answer came. */
+/** An error response, or a request that got no response. */
+export class HttpApiError extends Error {
+  /** The HTTP status, or 0 if there was no response. */
   readonly status: number
-  /** Of the v2 API, such as 100 for a key that is not there; 0 elsewhere. */
+  /** The v2 API error code, such as 100 for a missing key. 0 for other errors. */
   readonly code: number
-  /** What the message is about: mostly a key. */
+  /** The `cause` field of the error, which is usually a key. */
   readonly subject: string
-  /** The store's index at that moment. */
+  /** The store index at the time of the error. */
   readonly index: number
-  /** Whether it is the failure of a write that the cluster may have applied all the same, or may still apply. */
+  /** Whether this is a failed write that the cluster may have applied anyway, or may still apply. */
   mayBeApplied = false
 
   constructor(status: number, message: string, code = 0, subject = '', index = 0) {
@@ -55,123 +55,136 @@ export class ApiError extends Error {
   }
 }
 
-export interface Ask {
+export interface ApiRequestOptions {
   readonly method?: string
   /** Sent as a form. */
   readonly form?: Readonly<Record<string, string>>
   /** Sent as JSON. */
   readonly json?: unknown
   readonly signal?: AbortSignal | undefined
-  /** Who asks, as `USER:PASSWORD`, where that is not whoever is logged in. Empty: a guest, who is not asked to log in. */
+  /** A `USER:PASSWORD` to use instead of the current login. An empty string sends the request as a guest and never prompts for a login. */
   readonly login?: string
-  /** It changes nothing, whatever its method. */
+  /** Marks a request that changes nothing, regardless of its method. */
   readonly isDryRun?: boolean
 }
 
 /**
- * A request that is refused because nobody is logged in waits for a login, and is then made again.
+ * Sends a request. If it is refused because there is no login, prompts for one and then retries.
  *
- * @param path Without the slash in front: `v2/keys/a?recursive=true`. @throws ApiError, or AbortError.
+ * @param path The path without a leading slash, such as `v2/keys/a?recursive=true`. @throws HttpApiError, or AbortError.
  */
-export async function open(cluster: Cluster, path: string, ask: Ask = {}): Promise<Response> {
-  const login = ask.login ?? loginOf(cluster)
-  const response = await send(cluster, path, ask, login)
+export async function fetchApi(
+  cluster: ClusterTarget,
+  path: string,
+  options: ApiRequestOptions = {},
+): Promise<Response> {
+  const login = options.login ?? loginOf(cluster)
+  const response = await send(cluster, path, options, login)
   if (response.ok) return response
-  if (isProxyLogin(response, ask)) throw new ApiError(0, PROXY_LOGIN)
-  if (response.status !== UNAUTHORIZED) throw await errorOf(response, ask)
-  if (login === undefined && (await offerLogin(cluster, path))) {
-    ask.signal?.throwIfAborted()
-    return open(cluster, path, ask)
+  if (isProxyLogin(response, options)) throw new HttpApiError(0, PROXY_LOGIN_MESSAGE)
+  if (response.status !== UNAUTHORIZED) throw await errorOf(response, options)
+  if (login === undefined && (await promptLogin(cluster, path))) {
+    options.signal?.throwIfAborted()
+    return fetchApi(cluster, path, options)
   }
-  const { code, subject, index } = await errorOf(response, ask)
-  const message = login === undefined ? 'This needs a login.' : `Permission denied for ${userIn(login)}.`
-  throw new ApiError(UNAUTHORIZED, message, code, subject, index)
+  const { code, subject, index } = await errorOf(response, options)
+  const message = login === undefined ? 'This needs a login.' : `Permission denied for ${userNameOf(login)}.`
+  throw new HttpApiError(UNAUTHORIZED, message, code, subject, index)
 }
 
 const UNAUTHORIZED = 401
-/** A member gives up on a write within seconds. One that hangs never says so. */
+/** The timeout for writes. A working member fails a write within seconds, but a hung member never responds. */
 const WRITE_MS_MAX = 30_000
-const PROXY_LOGIN = 'A proxy in front of the cluster asks for a login. Reload the page to log in there.'
-/** How a member, and `muster console`, refuse a request that seems to come from another site. */
+const PROXY_LOGIN_MESSAGE = 'A proxy in front of the cluster asks for a login. Reload the page to log in there.'
+/** Matches the messages with which a member and `muster console` refuse a cross-site request. */
 const CROSS_SITE = /^(a page of another site|only pages of this console)/
-/** Failures of the server after which it is certain that nothing was applied. */
+/** Matches the server errors that guarantee that nothing was applied. */
 const NOT_APPLIED = /too many (requests|request bodies|passwords)|etcdserver: no space|zero endpoints/
 
-function isWrite({ method = 'GET', isDryRun }: Ask): boolean {
+function isWrite({ method = 'GET', isDryRun }: ApiRequestOptions): boolean {
   return method !== 'GET' && method !== 'HEAD' && isDryRun !== true
 }
 
-/** The API redirects none of our requests, and refuses a login in JSON and without a challenge. */
-function isProxyLogin({ type, status, headers }: Response, ask: Ask): boolean {
+/**
+ * Whether a proxy is demanding a login. The API itself never redirects the console's requests, and its 401 responses are JSON without a
+ * challenge.
+ */
+function isProxyLogin({ type, status, headers }: Response, options: ApiRequestOptions): boolean {
   if (type === 'opaqueredirect') return true
   if (status !== UNAUTHORIZED) return false
   const isJson = headers.get('Content-Type')?.includes('json') === true
-  return headers.has('WWW-Authenticate') || (!isJson && ask.method !== 'HEAD')
+  return headers.has('WWW-Authenticate') || (!isJson && options.method !== 'HEAD')
 }
 
-function unanswered(ask: Ask): ApiError {
-  return Object.assign(new ApiError(0, 'The server does not answer.'), { mayBeApplied: isWrite(ask) })
+function noResponseError(options: ApiRequestOptions): HttpApiError {
+  return Object.assign(new HttpApiError(0, 'The server does not answer.'), { mayBeApplied: isWrite(options) })
 }
 
 /** The name in `USER:PASSWORD`. */
-export function userIn(login: string): string {
+export function userNameOf(login: string): string {
   return login.replace(/:.*/s, '')
 }
 
-async function send(cluster: Cluster, path: string, ask: Ask, login: string | undefined): Promise<Response> {
-  // No page of another origin can send this header: by it the member knows its console behind a proxy.
+async function send(
+  cluster: ClusterTarget,
+  path: string,
+  options: ApiRequestOptions,
+  login: string | undefined,
+): Promise<Response> {
+  // A page of another origin cannot send this header, so the member uses it to recognize its console behind a proxy.
   const headers = new Headers({ 'X-Muster-Console': '1' })
-  // Bytes, since btoa takes no others; the server reads UTF-8.
+  // Encode as UTF-8 first, because btoa accepts only bytes. The server decodes UTF-8.
   if (login !== undefined && login !== '') {
     headers.set('Authorization', `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(login)))}`)
   }
   let body: string | undefined
-  if (ask.form !== undefined) {
+  if (options.form !== undefined) {
     headers.set('Content-Type', 'application/x-www-form-urlencoded')
-    body = new URLSearchParams(ask.form).toString()
-  } else if (ask.json !== undefined) {
+    body = new URLSearchParams(options.form).toString()
+  } else if (options.json !== undefined) {
     headers.set('Content-Type', 'application/json')
-    body = JSON.stringify(ask.json)
+    body = JSON.stringify(options.json)
   }
   try {
     return await fetch(cluster.base + path, {
-      method: ask.method ?? 'GET',
+      method: options.method ?? 'GET',
       headers,
-      signal: ask.signal ?? (isWrite(ask) ? AbortSignal.timeout(WRITE_MS_MAX) : null),
+      signal: options.signal ?? (isWrite(options) ? AbortSignal.timeout(WRITE_MS_MAX) : null),
       ...(body === undefined ? {} : { body }),
       cache: 'no-store',
-      // For a proxy that asks for a login. Members set no cookie and send no challenge, so the browser keeps nothing of theirs.
+      // Needed for a proxy that requires a login. Members set no cookie and send no challenge, so the browser stores no credentials for
+      // them.
       credentials: 'same-origin',
       redirect: 'manual',
     })
   } catch (error) {
-    if (ask.signal?.aborted) throw error
-    throw unanswered(ask)
+    if (options.signal?.aborted) throw error
+    throw noResponseError(options)
   }
 }
 
-export async function askJson<T>(cluster: Cluster, path: string, ask: Ask = {}): Promise<T> {
-  const response = await open(cluster, path, ask)
+export async function fetchJson<T>(cluster: ClusterTarget, path: string, options: ApiRequestOptions = {}): Promise<T> {
+  const response = await fetchApi(cluster, path, options)
   try {
     return (await response.json()) as T
   } catch (error) {
-    throw ask.signal?.aborted ? error : unanswered(ask)
+    throw options.signal?.aborted ? error : noResponseError(options)
   }
 }
 
-async function errorOf(response: Response, ask: Ask): Promise<ApiError> {
+async function errorOf(response: Response, options: ApiRequestOptions): Promise<HttpApiError> {
   const text = await response.text().catch(() => '')
   const error = jsonError(response.status, text) ?? textError(response, text)
-  error.mayBeApplied = isWrite(ask) && response.status >= 500 && !NOT_APPLIED.test(text)
+  error.mayBeApplied = isWrite(options) && response.status >= 500 && !NOT_APPLIED.test(text)
   return error
 }
 
-function jsonError(status: number, text: string): ApiError | undefined {
+function jsonError(status: number, text: string): HttpApiError | undefined {
   try {
     const { errorCode, message, cause, index } = JSON.parse(text) as Record<string, unknown>
-    // A proxy between us and the members, which found none: to the user that is the same as no answer.
-    if (String(message).startsWith('httpproxy: ')) return new ApiError(0, 'No member of this cluster answers.')
-    return new ApiError(
+    // A proxy could not reach any member. For the user, this is the same as no response.
+    if (String(message).startsWith('httpproxy: ')) return new HttpApiError(0, 'No member of this cluster answers.')
+    return new HttpApiError(
       status,
       String(message ?? text),
       Number(errorCode ?? 0),
@@ -183,15 +196,18 @@ function jsonError(status: number, text: string): ApiError | undefined {
   }
 }
 
-function textError({ status, statusText, headers }: Response, text: string): ApiError {
+function textError({ status, statusText, headers }: Response, text: string): HttpApiError {
   if (CROSS_SITE.test(text)) {
-    const cure = text.startsWith('only')
+    const advice = text.startsWith('only')
       ? `Behind a proxy, start muster console with --host-whitelist ${location.hostname}.`
       : `A proxy must pass on X-Muster-Console, and its X-Forwarded-Host must be ${location.hostname}.`
-    return new ApiError(0, `The server took this for a cross-site request. ${cure}`)
+    return new HttpApiError(0, `The server took this for a cross-site request. ${advice}`)
   }
-  if (status === 403) return new ApiError(0, PROXY_LOGIN)
-  // Only proxies have error pages, and their markup is no message.
-  const isPage = headers.get('Content-Type')?.includes('html') === true
-  return new ApiError(status, isPage ? `The proxy answered ${status} ${statusText}`.trim() : text.trim() || statusText)
+  if (status === 403) return new HttpApiError(0, PROXY_LOGIN_MESSAGE)
+  // Only proxies return HTML error pages, and their markup is not a useful message.
+  const isHtml = headers.get('Content-Type')?.includes('html') === true
+  return new HttpApiError(
+    status,
+    isHtml ? `The proxy answered ${status} ${statusText}`.trim() : text.trim() || statusText,
+  )
 }

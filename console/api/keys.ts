@@ -1,18 +1,16 @@
 /**
- * The key space: reading, writing, and following it.
- *
- * Owns: the shapes of the v2 API as pages use them. Leaves to others: errors and logins (`http.ts`).
+ * API calls and types for reading, writing and watching keys through the v2 API. `http.ts` handles errors and logins.
  */
 import { pause } from '../../src/platform/backoff.ts'
-import { ApiError, type Ask, askJson, type Cluster, open } from './http.ts'
+import { type ApiRequestOptions, type ClusterTarget, fetchApi, fetchJson, HttpApiError } from './http.ts'
 
-/** A key, or a directory with what was asked for of its children. */
-export interface Node {
+/** A key, or a directory with the requested children. */
+export interface KeyNode {
   readonly key: string
   readonly value?: string
   readonly dir?: boolean
-  readonly nodes?: readonly Node[]
-  /** Seconds that are left. */
+  readonly nodes?: readonly KeyNode[]
+  /** The remaining TTL in seconds. */
   readonly ttl?: number
   readonly expiration?: string
   readonly createdIndex: number
@@ -21,143 +19,147 @@ export interface Node {
 
 export interface KeyEvent {
   readonly action: string
-  readonly node: Node
-  readonly prevNode?: Node
-  /** The fields from here on do not come from etcd. */
+  readonly node: KeyNode
+  readonly prevNode?: KeyNode
+  /** This field and the following ones are muster extensions that etcd does not send. */
   readonly time?: string
   readonly author?: string
   readonly transaction?: { readonly firstIndex: number; readonly lastIndex: number; readonly note?: string }
 }
 
-/** A path of the API for a key: its names are escaped, its slashes are not. */
+/** Builds the API path for a key. Each path segment is escaped. */
 export function keyPath(key: string, query: Readonly<Record<string, string>> = {}): string {
   const path = key.split('/').map(encodeURIComponent).join('/')
-  const words = new URLSearchParams(query).toString()
-  return `v2/keys${path === '/' ? '/' : path}${words === '' ? '' : `?${words}`}`
+  const queryString = new URLSearchParams(query).toString()
+  return `v2/keys${path === '/' ? '/' : path}${queryString === '' ? '' : `?${queryString}`}`
 }
 
-/** A key or directory and the store's index at that moment, from which a watch misses nothing. */
+/** Reads a key or directory. Also returns the store index of the read, from which a watch can continue without a gap. */
 export async function getKey(
-  cluster: Cluster,
+  cluster: ClusterTarget,
   key: string,
   query: Readonly<Record<string, string>> = {},
   signal?: AbortSignal,
-): Promise<{ readonly node: Node; readonly index: number }> {
-  const response = await open(cluster, keyPath(key, query), { signal })
+): Promise<{ readonly node: KeyNode; readonly index: number }> {
+  const response = await fetchApi(cluster, keyPath(key, query), { signal })
   const { node } = (await response.json()) as KeyEvent
   return { node: { ...node, key: node.key ?? '/' }, index: Number(response.headers.get('X-Etcd-Index')) }
 }
 
 /** @param form Fields of the v2 API: `value`, `ttl`, `prevIndex`, `prevExist`, `dir`, `refresh`. */
-export function putKey(cluster: Cluster, key: string, form: Readonly<Record<string, string>>): Promise<KeyEvent> {
-  return askJson(cluster, keyPath(key), { method: 'PUT', form })
+export function putKey(cluster: ClusterTarget, key: string, form: Readonly<Record<string, string>>): Promise<KeyEvent> {
+  return fetchJson(cluster, keyPath(key), { method: 'PUT', form })
 }
 
 /** @param query `recursive`, `dir`, `prevIndex`. */
-export function deleteKey(cluster: Cluster, key: string, query: Readonly<Record<string, string>>): Promise<KeyEvent> {
-  return askJson(cluster, keyPath(key, query), { method: 'DELETE' })
+export function deleteKey(
+  cluster: ClusterTarget,
+  key: string,
+  query: Readonly<Record<string, string>>,
+): Promise<KeyEvent> {
+  return fetchJson(cluster, keyPath(key, query), { method: 'DELETE' })
 }
 
-export interface FollowOptions {
-  /** The first index that is wanted; undefined: from now on. */
+export interface FollowKeysOptions {
+  /** The index of the first event to deliver. If undefined, only new events are delivered. */
   readonly from?: number | undefined
-  /** Ends it. */
+  /** Stops the watch. */
   readonly signal: AbortSignal
   readonly onEvent: (event: KeyEvent) => void
-  /** The history no longer has what is wanted: events were missed, and it goes on from the present. */
+  /** Called when events were missed because they are no longer in the history. The watch continues from the current index. */
   readonly onGap?: () => void
-  /** Whether the server can be reached right now. */
-  readonly onConnection?: (isThere: boolean) => void
+  /** Called with whether the server is currently reachable. */
+  readonly onConnection?: (isConnected: boolean) => void
 }
 
-/** Between two attempts, milliseconds. */
+/** The delay between connection attempts. */
 const RETRY_MS = 1000
 const EVENT_INDEX_CLEARED = 401
 
 /**
- * Follows everything at and below a path until it is told to end, over losses of the connection. Never rejects for these.
+ * Watches a path recursively until the signal is aborted. It reconnects after a lost connection instead of rejecting.
  *
- * A tab that nobody sees lets go of its connection and catches up later: browsers open six to a server at most, for all tabs.
+ * A hidden tab closes its connection and catches up later, because browsers allow at most six connections to a server across all tabs.
  */
-export async function follow(cluster: Cluster, path: string, options: FollowOptions): Promise<void> {
+export async function followKeys(cluster: ClusterTarget, path: string, options: FollowKeysOptions): Promise<void> {
   const { signal, onEvent, onGap, onConnection } = options
   let next = options.from
   while (!signal.aborted) {
-    await untilSeen(signal)
-    const sight = new AbortController()
-    const leave = (): void => {
-      if (document.hidden && next !== undefined) sight.abort()
+    await waitUntilVisible(signal)
+    const hiddenController = new AbortController()
+    const abortIfHidden = (): void => {
+      if (document.hidden && next !== undefined) hiddenController.abort()
     }
-    document.addEventListener('visibilitychange', leave)
+    document.addEventListener('visibilitychange', abortIfHidden)
     try {
-      const response = await openEvents(cluster, path, next, AbortSignal.any([signal, sight.signal]))
+      const response = await openEvents(cluster, path, next, AbortSignal.any([signal, hiddenController.signal]))
       next ??= Number(response.headers.get('X-Etcd-Index')) + 1
       onConnection?.(true)
-      for await (const line of lines(response)) {
-        const told = JSON.parse(line) as KeyEvent | { readonly index: number; readonly events: readonly KeyEvent[] }
-        for (const event of 'events' in told ? told.events : [told]) onEvent(event)
-        next = Math.max(next, ('events' in told ? told.index : told.node.modifiedIndex) + 1)
+      for await (const line of readLines(response)) {
+        const message = JSON.parse(line) as KeyEvent | { readonly index: number; readonly events: readonly KeyEvent[] }
+        for (const event of 'events' in message ? message.events : [message]) onEvent(event)
+        next = Math.max(next, ('events' in message ? message.index : message.node.modifiedIndex) + 1)
       }
     } catch (error) {
       if (signal.aborted) return
-      if (sight.signal.aborted) continue
-      if (!(error instanceof ApiError)) onConnection?.(false)
+      if (hiddenController.signal.aborted) continue
+      if (!(error instanceof HttpApiError)) onConnection?.(false)
       else if (error.code === EVENT_INDEX_CLEARED) {
-        // What is listed from now on is at least as new as this, so nothing falls between the listing and the next event.
+        // Any listing from now on is at least as new as this index, so no event falls between the listing and the watch.
         next = error.index + 1
         onGap?.()
         continue
       } else if (error.status === 401 || error.status === 403) throw error
       else onConnection?.(false)
     } finally {
-      document.removeEventListener('visibilitychange', leave)
+      document.removeEventListener('visibilitychange', abortIfHidden)
     }
     await pause(RETRY_MS, signal)
   }
 }
 
-/** Silence after which the past counts as told: the last event that a watch wants may be older than the store's index. */
-const PAST_QUIET_MS = 1500
+/** The replay ends after this long without an event, because the last matching event may be older than the store index. */
+const HISTORY_QUIET_MS = 1500
 
 /**
- * Tells what happened at and below a path as far back as the server remembers, oldest first, up to the present.
+ * Replays all events at and below a path that are still in the server's history, oldest first.
  *
- * @param last The index of the last event there, where it is known: nobody has to wait whether another comes.
- * @returns the index with which the server's memory begins.
+ * @param last The index of the last matching event, if known. It avoids waiting for further events.
+ * @returns The index at which the server's history begins.
  */
-export async function tellPast(
-  cluster: Cluster,
+export async function replayHistory(
+  cluster: ClusterTarget,
   path: string,
   signal: AbortSignal,
   onEvent: (event: KeyEvent) => void,
   last = Number.POSITIVE_INFINITY,
 ): Promise<number> {
-  const over = new AbortController()
-  const both = AbortSignal.any([signal, over.signal])
-  const { response, first } = await openPast(cluster, path, both)
-  const end = Math.min(last, Number(response.headers.get('X-Etcd-Index')))
-  const finish = (): void => over.abort()
-  let quiet = setTimeout(finish, PAST_QUIET_MS)
+  const abortController = new AbortController()
+  const combinedSignal = AbortSignal.any([signal, abortController.signal])
+  const { response, first } = await openOldestWatch(cluster, path, combinedSignal)
+  const endIndex = Math.min(last, Number(response.headers.get('X-Etcd-Index')))
+  const finish = (): void => abortController.abort()
+  let quietTimer = setTimeout(finish, HISTORY_QUIET_MS)
   try {
-    for await (const line of lines(response)) {
-      clearTimeout(quiet)
+    for await (const line of readLines(response)) {
+      clearTimeout(quietTimer)
       const event = JSON.parse(line) as KeyEvent
-      if (event.node.modifiedIndex <= end) onEvent(event)
-      if (event.node.modifiedIndex >= end) break
-      quiet = setTimeout(finish, PAST_QUIET_MS)
+      if (event.node.modifiedIndex <= endIndex) onEvent(event)
+      if (event.node.modifiedIndex >= endIndex) break
+      quietTimer = setTimeout(finish, HISTORY_QUIET_MS)
     }
   } catch (error) {
-    if (signal.aborted || !over.signal.aborted) throw error
+    if (signal.aborted || !abortController.signal.aborted) throw error
   } finally {
-    clearTimeout(quiet)
+    clearTimeout(quietTimer)
     finish()
   }
   return first
 }
 
-/** A watch from the first index that is still there, which the refusal of an older one names: `[FIRST/ASKED]`. */
-async function openPast(
-  cluster: Cluster,
+/** Opens a watch from the oldest index in the history. The error for an older index reports it as `[OLDEST/REQUESTED]`. */
+async function openOldestWatch(
+  cluster: ClusterTarget,
   path: string,
   signal: AbortSignal,
 ): Promise<{ readonly response: Response; readonly first: number }> {
@@ -165,56 +167,62 @@ async function openPast(
     try {
       return { response: await openWatch(cluster, path, first, signal), first }
     } catch (error) {
-      const known = error instanceof ApiError && error.code === EVENT_INDEX_CLEARED && /\[(\d+)\//.exec(error.subject)
-      // A busy store may have forgotten that one too by the time it is asked for; each answer is newer.
-      if (!known || Number(known[1]) <= first) throw error
-      first = Number(known[1])
+      const match =
+        error instanceof HttpApiError && error.code === EVENT_INDEX_CLEARED && /\[(\d+)\//.exec(error.subject)
+      // A busy store may have dropped that index too by the time of the retry. Each error reports a newer one.
+      if (!match || Number(match[1]) <= first) throw error
+      first = Number(match[1])
     }
   }
 }
 
-/** The clusters that have answered that they have no stream of muster's. */
-const WITHOUT_EVENTS = new Set<string>()
+/** The clusters that have responded with 404 to muster's events endpoint. */
+const CLUSTERS_WITHOUT_EVENTS_API = new Set<string>()
 
-/** muster's stream, whose lines hold many events and move on also while nothing happens here; or else that of the v2 API. */
+/** Opens muster's event stream, which batches events and reports the index even when no key matches. Falls back to a v2 streaming watch. */
 export async function openEvents(
-  cluster: Cluster,
+  cluster: ClusterTarget,
   key: string,
   from: number | undefined,
   signal: AbortSignal,
 ): Promise<Response> {
-  if (WITHOUT_EVENTS.has(cluster.base)) return openWatch(cluster, key, from, signal)
+  if (CLUSTERS_WITHOUT_EVENTS_API.has(cluster.base)) return openWatch(cluster, key, from, signal)
   try {
     const query = new URLSearchParams({ key, recursive: 'true', waitIndex: `${from ?? 0}` })
-    return await open(cluster, `muster/v1/events?${query}`, { signal })
+    return await fetchApi(cluster, `muster/v1/events?${query}`, { signal })
   } catch (error) {
-    if (!(error instanceof ApiError && error.code === 0 && error.status === 404)) throw error
-    WITHOUT_EVENTS.add(cluster.base)
+    if (!(error instanceof HttpApiError && error.code === 0 && error.status === 404)) throw error
+    CLUSTERS_WITHOUT_EVENTS_API.add(cluster.base)
     return openWatch(cluster, key, from, signal)
   }
 }
 
-function openWatch(cluster: Cluster, path: string, from: number | undefined, signal: AbortSignal): Promise<Response> {
+function openWatch(
+  cluster: ClusterTarget,
+  path: string,
+  from: number | undefined,
+  signal: AbortSignal,
+): Promise<Response> {
   const since = from === undefined ? {} : { waitIndex: `${from}` }
-  return open(cluster, keyPath(path, { wait: 'true', stream: 'true', recursive: 'true', ...since }), { signal })
+  return fetchApi(cluster, keyPath(path, { wait: 'true', stream: 'true', recursive: 'true', ...since }), { signal })
 }
 
-/** Until the tab is in sight, or nobody waits any more. */
-function untilSeen(signal: AbortSignal): Promise<void> {
+/** Resolves when the tab is visible or the signal is aborted. */
+function waitUntilVisible(signal: AbortSignal): Promise<void> {
   if (!document.hidden) return Promise.resolve()
   const done = new AbortController()
   return new Promise((resolve) => {
-    const look = (): void => {
+    const check = (): void => {
       if (document.hidden && !signal.aborted) return
       done.abort()
       resolve()
     }
-    document.addEventListener('visibilitychange', look, { signal: done.signal })
-    signal.addEventListener('abort', look, { signal: done.signal })
+    document.addEventListener('visibilitychange', check, { signal: done.signal })
+    signal.addEventListener('abort', check, { signal: done.signal })
   })
 }
 
-async function* lines(response: Response): AsyncGenerator<string> {
+async function* readLines(response: Response): AsyncGenerator<string> {
   if (response.body === null) return
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
   let rest = ''
@@ -227,4 +235,4 @@ async function* lines(response: Response): AsyncGenerator<string> {
   }
 }
 
-export type { Ask }
+export type { ApiRequestOptions }

@@ -1,8 +1,8 @@
-/** What went wrong, in words that say what to do next. */
-import { ApiError } from './http.ts'
+/** Turns API errors into messages for the user that include what to do next. */
+import { HttpApiError } from './http.ts'
 
-/** Error codes of the v2 API that pages act upon. */
-export const Code = {
+/** The v2 API error codes that pages handle. */
+export const V2ErrorCode = {
   notFound: 100,
   compareFailed: 101,
   notAFile: 102,
@@ -13,52 +13,52 @@ export const Code = {
   raftInternal: 300,
 } as const
 
-/** 0 where there is none. */
+/** The v2 API error code, or 0 if the error has none. */
 export function codeOf(error: unknown): number {
-  return error instanceof ApiError ? error.code : 0
+  return error instanceof HttpApiError ? error.code : 0
 }
 
-/** Whether the user may not do that. */
-export function isRefusal(error: unknown): boolean {
-  if (!(error instanceof ApiError)) return false
-  return error.code === Code.unauthorized || (error.code === 0 && (error.status === 401 || error.status === 403))
+/** Whether the error is an authentication or authorization failure. */
+export function isPermissionDenied(error: unknown): boolean {
+  if (!(error instanceof HttpApiError)) return false
+  return error.code === V2ErrorCode.unauthorized || (error.code === 0 && (error.status === 401 || error.status === 403))
 }
 
-export function messageOf(error: unknown): string {
-  if (isRefusal(error)) return 'Permission denied. Log in as a user who has this permission.'
-  if (!(error instanceof ApiError)) return error instanceof Error ? error.message : String(error)
-  const about = error.subject === '' ? '' : `: ${error.subject}`
+export function describeError(error: unknown): string {
+  if (isPermissionDenied(error)) return 'Permission denied. Log in as a user who has this permission.'
+  if (!(error instanceof HttpApiError)) return error instanceof Error ? error.message : String(error)
+  const subjectSuffix = error.subject === '' ? '' : `: ${error.subject}`
   switch (error.code) {
-    case Code.notFound:
+    case V2ErrorCode.notFound:
       return `There is no ${error.subject}. It may have been deleted meanwhile.`
-    case Code.notAFile:
+    case V2ErrorCode.notAFile:
       return `${error.subject} is a directory. Choose another name.`
-    case Code.notADirectory:
+    case V2ErrorCode.notADirectory:
       return `${error.subject} is a key, so nothing can be below it. Choose another path.`
-    case Code.exists:
+    case V2ErrorCode.exists:
       return `${error.subject} exists already. Choose another name, or change that key.`
-    case Code.notEmpty:
+    case V2ErrorCode.notEmpty:
       return `${error.subject} is not empty.`
-    case Code.raftInternal:
+    case V2ErrorCode.raftInternal:
       return `The cluster did not complete the request: ${error.subject.replace(/^etcdserver: /, '')}.`
     default:
-      return `${error.message.replace(/\.$/, '')}${about}.`
+      return `${error.message.replace(/\.$/, '')}${subjectSuffix}.`
   }
 }
 
 export function mayBeApplied(error: unknown): boolean {
-  return error instanceof ApiError && error.mayBeApplied
+  return error instanceof HttpApiError && error.mayBeApplied
 }
 
 /**
- * Why a write failed, and whether it may have been applied all the same.
+ * Describes why a write failed, and whether it may have been applied anyway.
  *
  * @param isPartial Whether earlier steps of the same action were applied.
  */
-export function failureOf(error: unknown, isPartial = false): string {
-  if (isPartial) return `${messageOf(error)} Part of the change was applied. Check before you retry.`
+export function describeWriteFailure(error: unknown, isPartial = false): string {
+  if (isPartial) return `${describeError(error)} Part of the change was applied. Check before you retry.`
   if (mayBeApplied(error))
-    return `${messageOf(error)} The change may have been applied, or may still be. Check before you retry.`
-  // The page's own errors say all that there is to say.
-  return error instanceof ApiError ? `${messageOf(error)} Nothing was changed.` : messageOf(error)
+    return `${describeError(error)} The change may have been applied, or may still be. Check before you retry.`
+  // Errors raised by the console itself already have a complete message.
+  return error instanceof HttpApiError ? `${describeError(error)} Nothing was changed.` : describeError(error)
 }

@@ -1,38 +1,39 @@
 /**
- * Keeping a page current where there is no watch: the server is asked again and again, while somebody looks.
- *
- * Owns: the pauses between questions. A tab in the background asks nothing.
+ * Polls the server to keep a page up to date where no watch is available. A background tab does not poll.
  */
 import { pause } from '../../src/platform/backoff.ts'
 
-/** Between an answer and the next question. */
+/** The default pause between a response and the next request. */
 const PAUSE_MS = 1500
 
-/** Calls `look` until `signal` is aborted. It must not throw. @param pauseMs Gets the time that the last call took. */
-export async function whileLookedAt(
+/**
+ * Calls `poll` repeatedly until `signal` is aborted. `poll` must not throw. @param pauseMs Computes the pause from the duration of the last
+ * call.
+ */
+export async function pollWhileVisible(
   signal: AbortSignal,
-  look: () => Promise<void>,
+  poll: () => Promise<void>,
   pauseMs: (tookMs: number) => number = () => PAUSE_MS,
 ): Promise<void> {
   while (!signal.aborted) {
-    await untilVisible(signal)
+    await waitUntilVisible(signal)
     if (signal.aborted) return
     const startMs = performance.now()
-    await look()
+    await poll()
     await pause(pauseMs(performance.now() - startMs), signal)
   }
 }
 
-function untilVisible(signal: AbortSignal): Promise<void> {
+function waitUntilVisible(signal: AbortSignal): Promise<void> {
   if (document.visibilityState === 'visible') return Promise.resolve()
-  return new Promise((done) => {
-    const end = new AbortController()
-    const settle = (): void => {
+  return new Promise((resolve) => {
+    const abortController = new AbortController()
+    const check = (): void => {
       if (document.visibilityState !== 'visible' && !signal.aborted) return
-      end.abort()
-      done()
+      abortController.abort()
+      resolve()
     }
-    document.addEventListener('visibilitychange', settle, { signal: end.signal })
-    signal.addEventListener('abort', settle, { signal: end.signal })
+    document.addEventListener('visibilitychange', check, { signal: abortController.signal })
+    signal.addEventListener('abort', check, { signal: abortController.signal })
   })
 }

@@ -1,10 +1,10 @@
-/** A question or a form in front of the page, as the browser's own dialog: it keeps the focus, and Escape closes it. */
+/** A modal dialog built on the native dialog element, which traps the focus and closes on Escape. */
 import type { ButtonHTMLAttributes, ComponentChildren } from 'preact'
 import { useId, useLayoutEffect, useRef } from 'preact/hooks'
 
 export interface DialogProps {
   readonly title: string
-  /** Called when it was closed, however that was done. */
+  /** Called when the dialog has closed for any reason. */
   readonly onClose: () => void
   readonly children: ComponentChildren
 }
@@ -21,12 +21,12 @@ export function Dialog({ title, onClose, children }: DialogProps) {
   )
 }
 
-/** Closing through the browser gives the focus back to where it was. */
+/** Closes the enclosing dialog through the DOM, which restores the previous focus. */
 export function closeDialog(within: Element): void {
   within.closest('dialog')?.close()
 }
 
-/** The foot of a dialog: Cancel, and the button that acts. The props are those of the second. */
+/** The footer of a dialog, with Cancel and the submit button. The props go to the submit button. */
 export function DialogButtons(props: ButtonHTMLAttributes<HTMLButtonElement>) {
   return (
     <div class="buttons">

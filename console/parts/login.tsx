@@ -1,54 +1,54 @@
 /**
- * The login of the API: whoever logs in here may do what the same user may do by curl, and no more.
+ * The login dialog. It uses the API's own authentication, so a user has the same permissions in the console as with curl.
  *
- * Owns: the dialog, who waits for it, and finding out whether a login is right. An etcd has no question for that, and answers a
- * wrong password as it answers a missing right: there a login is right when it opens anything, the users or a path.
+ * etcd has no endpoint that verifies a login, and it responds to a wrong password the same way as to a missing permission. On etcd, a login
+ * therefore counts as valid if it can read its own user or any of a few paths.
  */
 
 import { signal, useSignal } from '@preact/signals'
-import { ApiError, type Cluster, loginOf, open, userIn } from '../api/http.ts'
+import { type ClusterTarget, fetchApi, HttpApiError, loginOf, userNameOf } from '../api/http.ts'
 import { keyPath } from '../api/keys.ts'
 import { cluster, clusters, logIn, page } from '../state.ts'
 import { closeDialog, Dialog, DialogButtons } from './dialog.tsx'
 import { Notice } from './notice.tsx'
 
-interface Waiting {
+interface PendingLogin {
   readonly base: string
-  /** What was refused: the login may be tried there. */
+  /** The path of the refused request, which can be used to test the login. */
   readonly path: string
-  readonly answer: Promise<boolean>
+  readonly result: Promise<boolean>
   settle(isLoggedIn: boolean): void
 }
 
-/** Requests that wait until somebody logs in; undefined: none does. */
-export const waiting = signal<Waiting | undefined>(undefined)
-/** The page where the user closed the dialog: it is not offered there again by itself. */
-let declinedAt = ''
+/** The login that refused requests are waiting for, or undefined if none are waiting. */
+export const pendingLogin = signal<PendingLogin | undefined>(undefined)
+/** The page on which the user dismissed the dialog. It does not open automatically there again. */
+let declinedPage = ''
 
-/** For requests that need a login: see `setLoginOffer`. */
-export function offerLogin(of: Cluster, path: string): Promise<boolean> {
-  if (loginOf(of) !== undefined) return Promise.resolve(true)
-  if (of.base !== cluster.value.base || declinedAt === placeNow()) return Promise.resolve(false)
-  if (waiting.value?.base === of.base) return waiting.value.answer
-  const { promise, resolve } = promiseOf<boolean>()
-  waiting.value = { base: of.base, path, answer: promise, settle: resolve }
+/** Opens the login dialog for a request that needs a login. See `setLoginPrompt`. */
+export function promptForLogin(target: ClusterTarget, path: string): Promise<boolean> {
+  if (loginOf(target) !== undefined) return Promise.resolve(true)
+  if (target.base !== cluster.value.base || declinedPage === currentPageId()) return Promise.resolve(false)
+  if (pendingLogin.value?.base === target.base) return pendingLogin.value.result
+  const { promise, resolve } = withResolvers<boolean>()
+  pendingLogin.value = { base: target.base, path, result: promise, settle: resolve }
   return promise
 }
 
-/** The dialog was closed: requests go on, with a login or without. */
-export function endWaiting(): void {
+/** Resumes the waiting requests, with or without a login, after the dialog has closed. */
+export function finishLoginPrompt(): void {
   const isLoggedIn = loginOf(cluster.value) !== undefined
-  if (!isLoggedIn) declinedAt = placeNow()
-  waiting.value?.settle(isLoggedIn)
-  waiting.value = undefined
+  if (!isLoggedIn) declinedPage = currentPageId()
+  pendingLogin.value?.settle(isLoggedIn)
+  pendingLogin.value = undefined
 }
 
-function placeNow(): string {
+function currentPageId(): string {
   return `${cluster.value.base} ${page.value}`
 }
 
 /** `Promise.withResolvers`, which browsers of 2024 may lack. */
-function promiseOf<T>(): { readonly promise: Promise<T>; readonly resolve: (value: T) => void } {
+function withResolvers<T>(): { readonly promise: Promise<T>; readonly resolve: (value: T) => void } {
   let resolve: (value: T) => void = () => {}
   const promise = new Promise<T>((done) => {
     resolve = done
@@ -59,7 +59,7 @@ function promiseOf<T>(): { readonly promise: Promise<T>; readonly resolve: (valu
 export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
   const problem = useSignal('')
   const isBusy = useSignal(false)
-  const asksForPath = useSignal(false)
+  const showsPathField = useSignal(false)
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     if (isBusy.value) return
@@ -69,16 +69,16 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
     const path = String(fields.get('path') ?? '')
     isBusy.value = true
     try {
-      const verdict = await judge(cluster.value, login, path)
-      if (verdict === 'right') {
+      const outcome = await verifyLogin(cluster.value, login, path)
+      if (outcome === 'right') {
         logIn(login)
         closeDialog(form)
         return
       }
-      problem.value = SENTENCES[verdict === 'refused' && path !== '' ? 'refused there' : verdict]
-      asksForPath.value ||= verdict === 'refused'
+      problem.value = LOGIN_ERRORS[outcome === 'refused' && path !== '' ? 'refused there' : outcome]
+      showsPathField.value ||= outcome === 'refused'
     } catch (error) {
-      problem.value = error instanceof ApiError ? error.message : String(error)
+      problem.value = error instanceof HttpApiError ? error.message : String(error)
     } finally {
       isBusy.value = false
     }
@@ -87,7 +87,7 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
   return (
     <Dialog title={title} onClose={onClose}>
       <form class="login" onSubmit={submit}>
-        {waiting.value !== undefined && <p class="quiet">This page needs a login.</p>}
+        {pendingLogin.value !== undefined && <p class="quiet">This page needs a login.</p>}
         <label>
           User <input name="user" autocomplete="username" autocapitalize="none" spellcheck={false} required autofocus />
         </label>
@@ -101,7 +101,7 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
           />
         </label>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-        {asksForPath.value && (
+        {showsPathField.value && (
           <label>
             A path that this user may read
             <input name="path" placeholder="/services" autocapitalize="none" spellcheck={false} />
@@ -114,46 +114,53 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
   )
 }
 
-const SENTENCES = {
+const LOGIN_ERRORS = {
   'no users': 'Authentication is disabled, so no login is needed.',
   wrong: 'The user or the password is wrong.',
   refused: 'The user or the password is wrong.',
   'refused there': 'The user or the password is wrong, or this user may not read that path.',
 } as const
 
-/** @param path Where the user says that it may read; empty: not said. */
-async function judge(of: Cluster, login: string, path: string): Promise<'right' | 'no users' | 'wrong' | 'refused'> {
-  const { enabled } = (await (await open(of, 'v2/auth/enable')).json()) as { readonly enabled: boolean }
+/** @param path A path that the user claims to be allowed to read, or an empty string. */
+async function verifyLogin(
+  target: ClusterTarget,
+  login: string,
+  path: string,
+): Promise<'right' | 'no users' | 'wrong' | 'refused'> {
+  const { enabled } = (await (await fetchApi(target, 'v2/auth/enable')).json()) as { readonly enabled: boolean }
   if (!enabled) return 'no users'
   try {
-    await open(of, 'muster/v1/user', { login })
+    await fetchApi(target, 'muster/v1/user', { login })
     return 'right'
   } catch (error) {
-    if (!(error instanceof ApiError) || (error.status !== 401 && error.status !== 404)) throw error
+    if (!(error instanceof HttpApiError) || (error.status !== 401 && error.status !== 404)) throw error
     if (error.status === 401) return 'wrong'
   }
-  const places = [`v2/auth/users/${encodeURIComponent(userIn(login))}`, ...keysToTry(path).map((key) => keyPath(key))]
-  const refused = waiting.value?.path ?? ''
-  if (refused.startsWith('v2/keys')) places.push(refused.replace(/\?.*/s, ''))
-  for (const place of new Set(places)) if (await opens(of, place, login)) return 'right'
+  const apiPaths = [
+    `v2/auth/users/${encodeURIComponent(userNameOf(login))}`,
+    ...keysToTry(path).map((key) => keyPath(key)),
+  ]
+  const refusedPath = pendingLogin.value?.path ?? ''
+  if (refusedPath.startsWith('v2/keys')) apiPaths.push(refusedPath.replace(/\?.*/s, ''))
+  for (const apiPath of new Set(apiPaths)) if (await canAccess(target, apiPath, login)) return 'right'
   return 'refused'
 }
 
-/** A pattern such as `/services/*` covers what is below `/services/`, and not `/services`. */
+/** Also tries the path with a trailing slash, because a pattern such as `/services/*` matches `/services/` but not `/services`. */
 function keysToTry(path: string): readonly string[] {
   const key = `/${path.trim().replace(/\*$/, '').replace(/^\/+/, '')}`
   return key.endsWith('/') ? [key] : [key, `${key}/`]
 }
 
-async function opens(of: Cluster, place: string, login: string): Promise<boolean> {
+async function canAccess(target: ClusterTarget, apiPath: string, login: string): Promise<boolean> {
   try {
-    const isKey = place.startsWith('v2/keys')
-    const response = await open(of, place, { method: isKey ? 'HEAD' : 'GET', login })
+    const isKey = apiPath.startsWith('v2/keys')
+    const response = await fetchApi(target, apiPath, { method: isKey ? 'HEAD' : 'GET', login })
     await response.body?.cancel()
     return true
   } catch (error) {
-    if (!(error instanceof ApiError) || error.status === 0 || error.status >= 500) throw error
-    // Whoever may look is told that nothing is there.
+    if (!(error instanceof HttpApiError) || error.status === 0 || error.status >= 500) throw error
+    // A 404 means that the request was authorized and the key does not exist.
     return error.status === 404
   }
 }

@@ -1,19 +1,19 @@
-/** Hides what looks like a secret until it is asked for. Until then it is not in the page at all. */
+/** Hides a value that looks like a secret until the user clicks Show. Until then the value is not in the DOM. */
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { looksSecret, MASK } from '../secrets.ts'
 
 export interface MaskedProps {
   readonly path: string
-  /** All that `children` show. */
+  /** All values that `children` display. */
   readonly values: readonly (string | undefined)[]
   readonly children: ComponentChildren
 }
 
 export function Masked({ path, values, children }: MaskedProps) {
-  /** By path: the same place may come to show another key. */
-  const shown = useSignal<string | undefined>(undefined)
-  if (shown.value === path || !values.some((value) => looksSecret(path, value))) return <>{children}</>
+  /** Stored as a path, because the component may be reused for another key. */
+  const revealedPath = useSignal<string | undefined>(undefined)
+  if (revealedPath.value === path || !values.some((value) => looksSecret(path, value))) return <>{children}</>
   return (
     <p class="bar">
       <code aria-hidden="true">{MASK}</code>
@@ -21,7 +21,7 @@ export function Masked({ path, values, children }: MaskedProps) {
       <button
         type="button"
         onClick={() => {
-          shown.value = path
+          revealedPath.value = path
         }}
       >
         Show

@@ -1,4 +1,4 @@
-/** A sentence that stands out: something went wrong, needs a look, or went well. */
+/** A highlighted message: an error (`bad`), a warning (`look`) or a success (`good`). */
 import type { ComponentChildren } from 'preact'
 
 export function Notice({

@@ -1,31 +1,31 @@
 /**
- * The warning above every page that what it shows may be out of date.
+ * The warning above every page that its data may be out of date.
  *
- * Owns: asking the member for its health. A member without a majority still answers reads and keeps its watches open, so no page would
- * notice by itself. Leaves to others: saying that a page's watch is broken (`useWatch`).
+ * It polls the member's health, because a member without a quorum still serves reads and keeps watches open, so a page would not notice.
+ * Pages report a broken watch through `useWatchStatus`.
  */
 import { computed, type ReadonlySignal, signal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { ApiError, type Cluster, open } from '../api/http.ts'
-import { messageOf } from '../api/messages.ts'
-import { whileLookedAt } from '../api/polling.ts'
-import { moment } from '../format.ts'
+import { type ClusterTarget, fetchApi, HttpApiError } from '../api/http.ts'
+import { describeError } from '../api/messages.ts'
+import { pollWhileVisible } from '../api/polling.ts'
+import { formatDateTime } from '../format.ts'
 import { cluster } from '../state.ts'
 
-/** A member that takes longer to say how it is counts as unreachable. */
+/** A member that takes longer to respond to the health check counts as unreachable. */
 const HEALTH_MS_MAX = 5000
-const WATCH_BROKEN = 'The connection for live updates is lost. Reconnecting…'
+const WATCH_BROKEN_MESSAGE = 'The connection for live updates is lost. Reconnecting…'
 
-/** Why the member cannot vouch for its data; empty: it can. */
-const unhealthy = signal('')
+/** The reason why the member's data may be stale, or an empty string if it is healthy. */
+const healthProblem = signal('')
 const isWatchBroken = signal(false)
-/** When all was last known to be current. */
-const currentMs = signal<number | undefined>(undefined)
+/** The last time at which the data was known to be current. */
+const lastCurrentMs = signal<number | undefined>(undefined)
 
-export const isStale = computed(() => unhealthy.value !== '' || isWatchBroken.value)
+export const isStale = computed(() => healthProblem.value !== '' || isWatchBroken.value)
 
-/** For a page that follows the store: the warning shows while its watch is not connected. */
-export function useWatch(isConnected: ReadonlySignal<boolean>): void {
+/** A hook for pages that watch the store. It shows the warning while the watch is disconnected. */
+export function useWatchStatus(isConnected: ReadonlySignal<boolean>): void {
   const isBroken = !isConnected.value
   useEffect(() => {
     isWatchBroken.value = isBroken
@@ -36,44 +36,44 @@ export function useWatch(isConnected: ReadonlySignal<boolean>): void {
 }
 
 export function StaleWarning() {
-  const of = cluster.value
+  const currentCluster = cluster.value
   useEffect(() => {
-    const end = new AbortController()
-    unhealthy.value = ''
-    currentMs.value = undefined
-    void whileLookedAt(end.signal, async () => {
-      const problem = await problemOf(of, end.signal)
-      if (end.signal.aborted) return
-      unhealthy.value = problem
-      if (!isStale.value) currentMs.value = Date.now()
+    const abortController = new AbortController()
+    healthProblem.value = ''
+    lastCurrentMs.value = undefined
+    void pollWhileVisible(abortController.signal, async () => {
+      const problem = await checkHealth(currentCluster, abortController.signal)
+      if (abortController.signal.aborted) return
+      healthProblem.value = problem
+      if (!isStale.value) lastCurrentMs.value = Date.now()
     })
-    return () => end.abort()
-  }, [of])
+    return () => abortController.abort()
+  }, [currentCluster])
   if (!isStale.value) return null
   return (
     <div class="stale" role="alert">
-      <strong>This page may be out of date.</strong> {unhealthy.value || WATCH_BROKEN}
-      {currentMs.value !== undefined && (
+      <strong>This page may be out of date.</strong> {healthProblem.value || WATCH_BROKEN_MESSAGE}
+      {lastCurrentMs.value !== undefined && (
         <>
           {' '}
-          Last known to be current: <time>{moment(currentMs.value)}</time>.
+          Last known to be current: <time>{formatDateTime(lastCurrentMs.value)}</time>.
         </>
       )}
     </div>
   )
 }
 
-/** `/health` makes a read through the majority, on etcd as well. */
-async function problemOf(of: Cluster, end: AbortSignal): Promise<string> {
+/** Returns the member's problem, or an empty string. `/health` performs a quorum read, on etcd as well. */
+async function checkHealth(currentCluster: ClusterTarget, stopSignal: AbortSignal): Promise<string> {
   try {
-    const signal = AbortSignal.any([end, AbortSignal.timeout(HEALTH_MS_MAX)])
-    await (await open(of, 'health', { signal, login: '' })).text()
+    const signal = AbortSignal.any([stopSignal, AbortSignal.timeout(HEALTH_MS_MAX)])
+    await (await fetchApi(currentCluster, 'health', { signal, login: '' })).text()
     return ''
   } catch (error) {
-    if (!(error instanceof ApiError)) return 'The server does not answer.'
-    // A proxy that does not pass this path on says nothing about the cluster.
+    if (!(error instanceof HttpApiError)) return 'The server does not answer.'
+    // A 4xx comes from a proxy that does not forward this path, and does not indicate a cluster problem.
     if (error.status >= 400 && error.status < 500) return ''
-    if (!error.message.includes('"health"')) return messageOf(error)
+    if (!error.message.includes('"health"')) return describeError(error)
     const [, alarm] = /ALARM (\w+)/.exec(error.message) ?? []
     if (alarm !== undefined) return `This member has raised the alarm ${alarm}.`
     return 'This member has no leader or cannot reach a majority, so writes fail.'

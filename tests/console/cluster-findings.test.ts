@@ -1,8 +1,8 @@
 /** What is wrong with a cluster is said in sentences that tell what to do, and nothing is said of one that is well. */
 import { expect, test } from 'vitest'
-import type { ClusterMember, ClusterReport } from '../../console/api/cluster.ts'
+import type { ClusterMember, ClusterOverview } from '../../console/api/cluster.ts'
 import { startCommand } from '../../console/pages/cluster/command.ts'
-import { findings } from '../../console/pages/cluster/findings.ts'
+import { findProblems } from '../../console/pages/cluster/findings.ts'
 
 function member(name: string, changes: Partial<ClusterMember> = {}): ClusterMember {
   return {
@@ -15,7 +15,7 @@ function member(name: string, changes: Partial<ClusterMember> = {}): ClusterMemb
 
 const SILENT: Partial<ClusterMember> = { answers: 'silent', heardMs: null, problem: 'nobody listens there' }
 
-function report(members: readonly ClusterMember[], changes: Partial<ClusterReport> = {}): ClusterReport {
+function report(members: readonly ClusterMember[], changes: Partial<ClusterOverview> = {}): ClusterOverview {
   const [first] = members
   return {
     ...{ clusterId: 'c', asked: first?.id ?? '', wallMs: 0, leader: first?.id ?? null, leaderSinceMs: 0 },
@@ -24,8 +24,8 @@ function report(members: readonly ClusterMember[], changes: Partial<ClusterRepor
   }
 }
 
-function said(members: readonly ClusterMember[], changes?: Partial<ClusterReport>): readonly string[] {
-  return findings(report(members, changes)).map(({ kind, text }) => `${kind}: ${text}`)
+function said(members: readonly ClusterMember[], changes?: Partial<ClusterOverview>): readonly string[] {
+  return findProblems(report(members, changes)).map(({ kind, text }) => `${kind}: ${text}`)
 }
 
 test('of a cluster that is well nothing is said', () => {

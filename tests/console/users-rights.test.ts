@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Role, reasonOfGuest, reasonOfUser } from '../../console/pages/users/rights.ts'
+import { type ApiRole, findGuestGrant, findUserGrant } from '../../console/pages/users/access-check.ts'
 import { guestMayAccess, userMayAccess } from '../../src/auth/access.ts'
 import { AuthRecords, GUEST, ROOT } from '../../src/auth/records.ts'
 
@@ -21,7 +21,7 @@ test('the reason that is named is there exactly when the member allows it', () =
   const seen = { allowed: 0, refused: 0 }
   fc.assert(
     fc.property(roles, question, (made, asked) => {
-      const book: readonly Role[] = made.map(({ role: name, read, write }) => ({
+      const book: readonly ApiRole[] = made.map(({ role: name, read, write }) => ({
         role: name,
         permissions: { kv: { read, write } },
       }))
@@ -34,10 +34,10 @@ test('the reason that is named is there exactly when the member allows it', () =
         count: () => texts.size,
       }))
       const user = { user: 'al', hash: '', roles: book.map((each) => each.role) }
-      const reason = reasonOfUser(book, asked)
+      const reason = findUserGrant(book, asked)
       expect(reason !== undefined).toBe(userMayAccess(records, user, asked))
       const guest = book.find((each) => each.role === GUEST)
-      expect(reasonOfGuest(guest, asked) !== undefined).toBe(guestMayAccess(records, asked))
+      expect(findGuestGrant(guest, asked) !== undefined).toBe(guestMayAccess(records, asked))
       seen[reason === undefined ? 'refused' : 'allowed'] += 1
     }),
     { numRuns: 5000 },

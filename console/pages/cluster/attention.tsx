@@ -5,35 +5,37 @@ import { type Attention, findAttention } from '../../../src/attention/attention.
 import type { AttentionItem } from '../../../src/attention/item.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
-import { ApiError, type Cluster, loginOf, open } from '../../api/http.ts'
-import { whileLookedAt } from '../../api/polling.ts'
+import { type ClusterTarget, fetchApi, HttpApiError, loginOf } from '../../api/http.ts'
+import { pollWhileVisible } from '../../api/polling.ts'
 import { isStale } from '../../parts/stale.tsx'
-import { cluster, hrefOf, logins } from '../../state.ts'
+import { cluster, hrefOf, loginVersion } from '../../state.ts'
 
-/** In a large system the reads take longer, and are made less often. */
+/** Polls less often in a large system, where the reads take longer. */
 const pauseMs = (tookMs: number): number => Math.max(5_000, 20 * tookMs)
 
-export function AttentionList({ areMembersWell }: { readonly areMembersWell: boolean }) {
+export function AttentionList({ areMembersHealthy }: { readonly areMembersHealthy: boolean }) {
   const attention = useSignal<Attention | undefined>(undefined)
-  const of = cluster.value
+  const currentCluster = cluster.value
   useEffect(() => {
-    const end = new AbortController()
-    const look = async (): Promise<void> => {
-      const found = await findAttention((target, signal) => get(of, target, AbortSignal.any([signal, end.signal])))
-      if (!end.signal.aborted) attention.value = found
+    const abortController = new AbortController()
+    const poll = async (): Promise<void> => {
+      const found = await findAttention((target, signal) =>
+        fetchWithoutPrompt(currentCluster, target, AbortSignal.any([signal, abortController.signal])),
+      )
+      if (!abortController.signal.aborted) attention.value = found
     }
-    void whileLookedAt(end.signal, look, pauseMs)
-    return () => end.abort()
-  }, [of, logins.value, areMembersWell])
+    void pollWhileVisible(abortController.signal, poll, pauseMs)
+    return () => abortController.abort()
+  }, [currentCluster, loginVersion.value, areMembersHealthy])
   const { items = [], omitted = 0, unchecked = [] } = attention.value ?? {}
   const isClear = attention.value !== undefined && items.length + unchecked.length === 0
   return (
     <section class="attention" aria-label="Needs attention">
       {attention.value === undefined && <p class="quiet">Checking services, rollouts and tokens…</p>}
-      {isClear && areMembersWell && !isStale.value && <p class="quiet">Nothing needs attention.</p>}
+      {isClear && areMembersHealthy && !isStale.value && <p class="quiet">Nothing needs attention.</p>}
       {items.length > 0 && <h2>Needs attention</h2>}
       {items.map((item) => (
-        <Entry key={`${item.topic} ${item.name}`} item={item} />
+        <AttentionEntry key={`${item.topic} ${item.name}`} item={item} />
       ))}
       {omitted > 0 && <p>And {omitted} more. The pages Services, Rollouts and Users show all.</p>}
       {unchecked.length > 0 && <p class="quiet">Not checked: {unchecked.map(({ text }) => text).join('; ')}.</p>}
@@ -41,7 +43,7 @@ export function AttentionList({ areMembersWell }: { readonly areMembersWell: boo
   )
 }
 
-function Entry({ item: { topic, name, severity, text, steps } }: { readonly item: AttentionItem }) {
+function AttentionEntry({ item: { topic, name, severity, text, steps } }: { readonly item: AttentionItem }) {
   const tone = severity === 'critical' ? 'bad' : 'look'
   return (
     <article class={`notice ${tone}`}>
@@ -69,13 +71,13 @@ function Entry({ item: { topic, name, severity, text, steps } }: { readonly item
   )
 }
 
-/** A guest is not asked to log in: the list says what was not checked. */
-async function get(of: Cluster, target: string, signal: AbortSignal) {
+/** Never prompts a guest to log in. The list shows which checks were skipped instead. */
+async function fetchWithoutPrompt(currentCluster: ClusterTarget, target: string, signal: AbortSignal) {
   try {
-    const response = await open(of, target.slice(1), { signal, login: loginOf(of) ?? '' })
+    const response = await fetchApi(currentCluster, target.slice(1), { signal, login: loginOf(currentCluster) ?? '' })
     return { status: response.status, text: await response.text() }
   } catch (error) {
-    if (error instanceof ApiError) return { status: error.status, text: '' }
+    if (error instanceof HttpApiError) return { status: error.status, text: '' }
     throw error
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Changes of the members: each is asked about before, with what it does to the majority, and followed until it is done.
- *
- * Owns: the questions and what is told meanwhile. Leaves to others: whether a change may be made, which the members decide.
+ * Dialogs for membership changes and leadership transfer. Each shows the effect on the quorum, waits for confirmation, and then shows the
+ * progress. The members decide whether a change is allowed.
  */
 
 import { type Signal, useSignal } from '@preact/signals'
@@ -9,66 +8,72 @@ import type { ComponentChildren } from 'preact'
 import {
   addMember,
   type ClusterMember,
-  type ClusterReport,
-  handOver,
-  type Listed,
+  type ClusterOverview,
+  type ListedMember,
   removeMember,
+  transferLeadership,
 } from '../../api/cluster.ts'
-import { ApiError } from '../../api/http.ts'
-import { failureOf } from '../../api/messages.ts'
+import { HttpApiError } from '../../api/http.ts'
+import { describeWriteFailure } from '../../api/messages.ts'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster } from '../../state.ts'
 import { startCommand } from './command.ts'
-import { majorityOf, nameOf, quorum } from './findings.ts'
+import { majorityOf, nameOf, quorumOf } from './findings.ts'
 
-export type Change = { readonly kind: 'add' } | { readonly kind: 'remove' | 'handOver'; readonly member: ClusterMember }
+export type MembershipChange =
+  | { readonly kind: 'add' }
+  | { readonly kind: 'remove' | 'handOver'; readonly member: ClusterMember }
 
-export interface ChangeProps {
-  readonly report: ClusterReport
+export interface MembershipDialogProps {
+  readonly report: ClusterOverview
   readonly onClose: () => void
 }
 
-export function ChangeDialog({ change, ...props }: ChangeProps & { readonly change: Change }) {
-  if (change.kind === 'add') return <Add {...props} />
-  if (change.kind === 'remove') return <Remove {...props} member={change.member} />
-  return <HandOver {...props} member={change.member} />
+export function MembershipDialog({ change, ...props }: MembershipDialogProps & { readonly change: MembershipChange }) {
+  if (change.kind === 'add') return <AddMemberDialog {...props} />
+  if (change.kind === 'remove') return <RemoveMemberDialog {...props} member={change.member} />
+  return <TransferLeadershipDialog {...props} member={change.member} />
 }
 
-/** A change on its way: nothing yet, being made, made, or refused with a reason. */
-type Step = 'asking' | 'making' | 'made' | { readonly refused: string }
+/** The state of a dialog: waiting for confirmation, in progress, done, or refused with a reason. */
+type DialogStep = 'confirming' | 'pending' | 'done' | { readonly refused: string }
 
-async function make(step: Signal<Step>, change: () => Promise<void>): Promise<void> {
-  step.value = 'making'
+async function runChange(step: Signal<DialogStep>, change: () => Promise<void>): Promise<void> {
+  step.value = 'pending'
   try {
     await change()
-    step.value = 'made'
+    step.value = 'done'
   } catch (error) {
-    step.value = { refused: reasonOf(error) }
+    step.value = { refused: describeFailure(error) }
   }
 }
 
-function reasonOf(error: unknown): string {
-  if (!(error instanceof ApiError)) return failureOf(error)
+function describeFailure(error: unknown): string {
+  if (!(error instanceof HttpApiError)) return describeWriteFailure(error)
   if (error.status === 401) return 'Only root may change the members. Log in as root. Nothing was changed.'
-  // These refusals have status 500, as in etcd, but come before anything is proposed.
+  // These errors have status 500, as in etcd, but occur before anything is proposed.
   const isRefused = /\(MUSTER_(MEMBERS_UNSETTLED|LAST_MEMBER)\)$/.test(error.message)
-  return isRefused ? `${error.message}. Nothing was changed.` : failureOf(error)
+  return isRefused ? `${error.message}. Nothing was changed.` : describeWriteFailure(error)
 }
 
-function HandOver({ report, member, onClose }: ChangeProps & { readonly member: ClusterMember }) {
-  const step = useSignal<Step>('asking')
+function TransferLeadershipDialog({
+  report,
+  member,
+  onClose,
+}: MembershipDialogProps & { readonly member: ClusterMember }) {
+  const step = useSignal<DialogStep>('confirming')
   const leader = report.members.find(({ id }) => id === report.leader)
-  const { needed, voters } = quorum(report)
+  const { needed, voters } = quorumOf(report)
   return (
-    <Question
+    <ConfirmDialog
       title={`Hand over leadership from ${nameOf(member)}?`}
       step={step}
-      act="Hand over"
-      onAct={() => void make(step, async () => void (await handOver(cluster.value, member.id)))}
+      confirmLabel="Hand over"
+      onConfirm={() => void runChange(step, async () => void (await transferLeadership(cluster.value, member.id)))}
       onClose={onClose}
-      making="Another member is taking over…"
-      made={
+      pendingText="Another member is taking over…"
+      doneText={
         leader === undefined || leader.id === member.id
           ? 'Leadership was handed over.'
           : `${nameOf(leader)} is now the leader.`
@@ -78,31 +83,34 @@ function HandOver({ report, member, onClose }: ChangeProps & { readonly member: 
         The most up-to-date follower takes over. Writes pause briefly, and nothing is lost. The quorum stays at {needed}{' '}
         of {voters} voting members.
       </p>
-    </Question>
+    </ConfirmDialog>
   )
 }
 
-function Remove({ report, member, onClose }: ChangeProps & { readonly member: ClusterMember }) {
-  const step = useSignal<Step>('asking')
-  const { voters, here } = quorum(report)
-  const left = voters - (member.isLearner ? 0 : 1)
-  const hereAfter = here - (member.isLearner || member.answers === 'silent' ? 0 : 1)
-  const spare = hereAfter - majorityOf(left)
-  const isGone = !report.members.some(({ id }) => id === member.id)
+function RemoveMemberDialog({ report, member, onClose }: MembershipDialogProps & { readonly member: ClusterMember }) {
+  const step = useSignal<DialogStep>('confirming')
+  const { voters, reachable } = quorumOf(report)
+  const votersAfter = voters - (member.isLearner ? 0 : 1)
+  const reachableAfter = reachable - (member.isLearner || member.answers === 'silent' ? 0 : 1)
+  const tolerableFailures = reachableAfter - majorityOf(votersAfter)
+  const isRemoved = !report.members.some(({ id }) => id === member.id)
   return (
-    <Question
+    <ConfirmDialog
       title={`Remove ${nameOf(member)} from the cluster?`}
       step={step}
-      act="Remove"
+      confirmLabel="Remove"
       isDangerous
-      onAct={() => void make(step, () => removeMember(cluster.value, member.id))}
+      onConfirm={() => void runChange(step, () => removeMember(cluster.value, member.id))}
       onClose={onClose}
-      making={`${nameOf(member)} is being removed…`}
-      made={isGone ? `${nameOf(member)} was removed.` : `${nameOf(member)} is leaving…`}
+      pendingText={`${nameOf(member)} is being removed…`}
+      doneText={isRemoved ? `${nameOf(member)} was removed.` : `${nameOf(member)} is leaving…`}
     >
       <p>
-        {left === 1 ? 'One member is' : `${left} members are`} left to vote, and {majorityOf(left)} will be needed to
-        write. {spare > 0 ? `The cluster can then lose ${spare} more.` : 'If another one is lost then, writes stop.'}
+        {votersAfter === 1 ? 'One member is' : `${votersAfter} members are`} left to vote, and {majorityOf(votersAfter)}{' '}
+        will be needed to write.{' '}
+        {tolerableFailures > 0
+          ? `The cluster can then lose ${tolerableFailures} more.`
+          : 'If another one is lost then, writes stop.'}
       </p>
       <p>
         It shuts down, and cannot rejoin with its old data.{' '}
@@ -111,39 +119,49 @@ function Remove({ report, member, onClose }: ChangeProps & { readonly member: Cl
           cluster.value.name === '' &&
           'It serves this page, so open the console of another member afterwards.'}
       </p>
-    </Question>
+    </ConfirmDialog>
   )
 }
 
-interface QuestionProps {
+interface ConfirmDialogProps {
   readonly title: string
-  readonly step: Signal<Step>
-  /** On the button. */
-  readonly act: string
+  readonly step: Signal<DialogStep>
+  /** The label of the confirm button. */
+  readonly confirmLabel: string
   readonly isDangerous?: boolean
-  readonly onAct: () => void
+  readonly onConfirm: () => void
   readonly onClose: () => void
-  readonly making: string
-  readonly made: string
+  readonly pendingText: string
+  readonly doneText: string
   readonly children: ComponentChildren
 }
 
-function Question({ title, step, act, isDangerous = false, onAct, onClose, making, made, children }: QuestionProps) {
-  const now = step.value
+function ConfirmDialog({
+  title,
+  step,
+  confirmLabel,
+  isDangerous = false,
+  onConfirm,
+  onClose,
+  pendingText,
+  doneText,
+  children,
+}: ConfirmDialogProps) {
+  const current = step.value
   return (
     <Dialog title={title} onClose={onClose}>
       <div class="steps">
-        {now === 'asking' && children}
-        {now === 'making' && <Notice kind="look">{making}</Notice>}
-        {now === 'made' && <Notice kind="good">{made}</Notice>}
-        {typeof now === 'object' && <Notice kind="bad">{now.refused}</Notice>}
+        {current === 'confirming' && children}
+        {current === 'pending' && <Notice kind="look">{pendingText}</Notice>}
+        {current === 'done' && <Notice kind="good">{doneText}</Notice>}
+        {typeof current === 'object' && <Notice kind="bad">{current.refused}</Notice>}
         <div class="buttons">
           <button type="button" onClick={onClose}>
-            {now === 'asking' ? 'Cancel' : 'Close'}
+            {current === 'confirming' ? 'Cancel' : 'Close'}
           </button>
-          {now === 'asking' && (
-            <button type="button" class={isDangerous ? 'danger' : 'main'} onClick={onAct}>
-              {act}
+          {current === 'confirming' && (
+            <button type="button" class={isDangerous ? 'danger' : 'main'} onClick={onConfirm}>
+              {confirmLabel}
             </button>
           )}
         </div>
@@ -152,22 +170,22 @@ function Question({ title, step, act, isDangerous = false, onAct, onClose, makin
   )
 }
 
-function Add({ report, onClose }: ChangeProps) {
-  const step = useSignal<Step>('asking')
-  const added = useSignal<{ readonly member: Listed; readonly name: string; readonly command: string } | undefined>(
-    undefined,
-  )
-  const { voters } = quorum(report)
+function AddMemberDialog({ report, onClose }: MembershipDialogProps) {
+  const step = useSignal<DialogStep>('confirming')
+  const added = useSignal<
+    { readonly member: ListedMember; readonly name: string; readonly command: string } | undefined
+  >(undefined)
+  const { voters } = quorumOf(report)
   const submit = (event: SubmitEvent): void => {
     event.preventDefault()
     const fields = new FormData(event.currentTarget as HTMLFormElement)
     const name = String(fields.get('name'))
-    void make(step, async () => {
+    void runChange(step, async () => {
       const member = await addMember(cluster.value, String(fields.get('url')))
       added.value = { member, name, command: startCommand(report, member, name) }
     })
   }
-  if (added.value !== undefined) return <Start report={report} {...added.value} onClose={onClose} />
+  if (added.value !== undefined) return <StartMemberDialog report={report} {...added.value} onClose={onClose} />
   return (
     <Dialog title="Add a member" onClose={onClose}>
       <form class="steps" onSubmit={submit}>
@@ -185,23 +203,25 @@ function Add({ report, onClose }: ChangeProps) {
           <input name="url" type="url" required pattern="https?://.+" placeholder="http://10.0.0.4:2380" />
         </label>
         {typeof step.value === 'object' && <Notice kind="bad">{step.value.refused}</Notice>}
-        <DialogButtons disabled={step.value === 'making'}>{step.value === 'making' ? 'Adding…' : 'Add'}</DialogButtons>
+        <DialogButtons disabled={step.value === 'pending'}>
+          {step.value === 'pending' ? 'Adding…' : 'Add'}
+        </DialogButtons>
       </form>
     </Dialog>
   )
 }
 
-interface StartProps extends ChangeProps {
-  readonly member: Listed
+interface StartMemberProps extends MembershipDialogProps {
+  readonly member: ListedMember
   readonly name: string
   readonly command: string
 }
 
-function Start({ report, member, name, command, onClose }: StartProps) {
+function StartMemberDialog({ report, member, name, command, onClose }: StartMemberProps) {
   const isCopied = useSignal(false)
-  const now = report.members.find(({ id }) => id === member.id)
+  const current = report.members.find(({ id }) => id === member.id)
   const isSecure = member.peerURLs.some((url) => url.startsWith('https:'))
-  // Browsers give pages without TLS no clipboard, except on the same machine: the text can be selected.
+  // The clipboard API is unavailable without TLS, except on localhost. The user can then select the text instead.
   const { clipboard } = navigator as { readonly clipboard?: Clipboard }
   return (
     <Dialog title={`Now start ${name}`} onClose={onClose}>
@@ -217,7 +237,9 @@ function Start({ report, member, name, command, onClose }: StartProps) {
           rows={command.split('\n').length}
           value={command}
         />
-        <Notice kind={now?.answers === 'now' && !now.isLearner ? 'good' : 'look'}>{progressOf(now, name)}</Notice>
+        <Notice kind={current?.answers === 'now' && !current.isLearner ? 'good' : 'look'}>
+          {progressOf(current, name)}
+        </Notice>
         <div class="buttons">
           {clipboard !== undefined && (
             <button

@@ -1,70 +1,69 @@
 /**
- * The last hour as small charts: one line for each member, one pointer over all of them.
- *
- * Owns: which figures there are, and their words. uPlot draws; it is made for time series, and small.
+ * Small charts of the members' metrics over the last hour, with one line per member and a cursor shared by all charts. They are drawn with
+ * uPlot, a small time series library.
  */
 import { type Signal, useSignal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
-import type { ClusterMember, ClusterReport, FigureName } from '../../api/cluster.ts'
-import { bytes, milliseconds, moment, number, percent, whole } from '../../format.ts'
+import type { ClusterMember, ClusterOverview, MemberMetricName } from '../../api/cluster.ts'
+import { formatBytes, formatDateTime, formatInteger, formatMs, formatNumber, formatPercent } from '../../format.ts'
 import { colourClass } from './colours.ts'
 import { nameOf } from './findings.ts'
-import type { History } from './history.ts'
+import type { MetricHistory } from './history.ts'
 
 interface Chart {
-  readonly name: FigureName
+  readonly name: MemberMetricName
   readonly title: string
   readonly format: (value: number | null | undefined) => string
 }
 
 const CHARTS: readonly Chart[] = [
-  { name: 'reads', title: 'Reads per second', format: number },
-  { name: 'writes', title: 'Writes per second', format: number },
-  { name: 'requestMs', title: 'Request latency', format: milliseconds },
-  { name: 'processor', title: 'CPU', format: percent },
-  { name: 'loopMs', title: 'Event loop delay (max)', format: milliseconds },
-  { name: 'memoryBytes', title: 'Memory', format: bytes },
-  { name: 'syncs', title: 'Disk syncs per second', format: number },
-  { name: 'syncMs', title: 'Disk sync latency', format: milliseconds },
-  { name: 'dataBytes', title: 'Data on disk', format: bytes },
-  { name: 'connections', title: 'Client connections', format: whole },
-  { name: 'watchers', title: 'Watches', format: whole },
-  { name: 'pending', title: 'Pending log entries', format: whole },
+  { name: 'reads', title: 'Reads per second', format: formatNumber },
+  { name: 'writes', title: 'Writes per second', format: formatNumber },
+  { name: 'requestMs', title: 'Request latency', format: formatMs },
+  { name: 'processor', title: 'CPU', format: formatPercent },
+  { name: 'loopMs', title: 'Event loop delay (max)', format: formatMs },
+  { name: 'memoryBytes', title: 'Memory', format: formatBytes },
+  { name: 'syncs', title: 'Disk syncs per second', format: formatNumber },
+  { name: 'syncMs', title: 'Disk sync latency', format: formatMs },
+  { name: 'dataBytes', title: 'Data on disk', format: formatBytes },
+  { name: 'connections', title: 'Client connections', format: formatInteger },
+  { name: 'watchers', title: 'Watches', format: formatInteger },
+  { name: 'pending', title: 'Pending log entries', format: formatInteger },
 ]
 const HEIGHT = 120
 const AXIS_FONT = '11px system-ui, sans-serif'
-const WHOLE_STEPS = Array.from({ length: 12 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat()
-/** For the scale of a chart whose values are all 0. */
-const LEAST_TOP = 1
+const INTEGER_TICK_STEPS = Array.from({ length: 12 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat()
+/** The lowest maximum of the y axis, for a chart whose values are all 0. */
+const Y_MAX_FLOOR = 1
 
 export interface ChartsProps {
-  readonly report: ClusterReport
-  readonly history: History
+  readonly report: ClusterOverview
+  readonly history: MetricHistory
 }
 
-/** What all parts of this section are given. */
-interface Shown extends ChartsProps {
-  /** Those that have told of themselves in this hour. */
+/** The props shared by all components of this section. */
+interface ChartData extends ChartsProps {
+  /** The members that have reported metrics in the last hour. */
   readonly members: readonly ClusterMember[]
   readonly times: number[]
 }
 
 export function Charts({ report, history }: ChartsProps) {
-  /** The sample under the pointer; null: the latest. */
-  const pointed = useSignal<number | null>(null)
+  /** The index of the sample under the pointer. If null, the latest sample is shown. */
+  const hovered = useSignal<number | null>(null)
   if (history.latestMs === 0) {
     return <p class="quiet">Charts appear here in a few seconds.</p>
   }
   const times = history.times()
-  const members = report.members.filter(({ id }) => history.knows(id))
-  const shown = { report, history, members, times }
-  const at = pointed.value ?? times.length - 1
+  const members = report.members.filter(({ id }) => history.hasSamples(id))
+  const data = { report, history, members, times }
+  const at = hovered.value ?? times.length - 1
   return (
     <section aria-labelledby="last-hour">
       <div class="cluster-head">
         <h2 id="last-hour">Last hour</h2>
-        <p class="quiet">{pointed.value === null ? 'Now' : `At ${moment((times[at] ?? 0) * 1000)}`}</p>
+        <p class="quiet">{hovered.value === null ? 'Now' : `At ${formatDateTime((times[at] ?? 0) * 1000)}`}</p>
         <ul class="legend" aria-label="Colours">
           {members.map((member) => (
             <li key={member.id}>
@@ -76,39 +75,39 @@ export function Charts({ report, history }: ChartsProps) {
       </div>
       <div class="charts">
         {CHARTS.map((chart) => (
-          <Small key={chart.name} {...shown} chart={chart} pointed={pointed} at={at} />
+          <SmallChart key={chart.name} {...data} chart={chart} hovered={hovered} at={at} />
         ))}
       </div>
-      <Numbers {...shown} />
+      <MetricsTable {...data} />
     </section>
   )
 }
 
-interface SmallProps extends Shown {
+interface SmallChartProps extends ChartData {
   readonly chart: Chart
-  readonly pointed: Signal<number | null>
+  readonly hovered: Signal<number | null>
   readonly at: number
 }
 
-function Small({ chart, report, history, members, times, pointed, at }: SmallProps) {
+function SmallChart({ chart, report, history, members, times, hovered, at }: SmallChartProps) {
   const box = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | undefined>(undefined)
   const ids = members.map(({ id }) => id)
-  const lines = members.map(({ id }) => history.line(id, chart.name, times))
+  const lines = members.map(({ id }) => history.seriesOf(id, chart.name, times))
   useEffect(() => {
     const element = box.current
     if (element === null) return
-    const made = new uPlot(optionsOf(chart, ids, element, pointed), [times, ...lines], element)
-    plot.current = made
-    const resized = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: HEIGHT }))
+    const instance = new uPlot(optionsOf(chart, ids, element, hovered), [times, ...lines], element)
+    plot.current = instance
+    const resized = new ResizeObserver(() => instance.setSize({ width: element.clientWidth, height: HEIGHT }))
     resized.observe(element)
     const scheme = matchMedia('(prefers-color-scheme: dark)')
-    const redraw = (): void => made.redraw(false)
+    const redraw = (): void => instance.redraw(false)
     scheme.addEventListener('change', redraw)
     return () => {
       resized.disconnect()
       scheme.removeEventListener('change', redraw)
-      made.destroy()
+      instance.destroy()
     }
   }, [ids.join()])
   useEffect(() => plot.current?.setData([times, ...lines]), [report])
@@ -134,14 +133,14 @@ function optionsOf(
   chart: Chart,
   ids: readonly string[],
   element: HTMLElement,
-  pointed: Signal<number | null>,
+  hovered: Signal<number | null>,
 ): uPlot.Options {
-  // A canvas knows no custom properties: the colours are read from elements that have them, at each drawing.
+  // A canvas cannot use CSS custom properties, so each redraw reads the colours from styled elements.
   const colourOf = (selector: string, property: 'color' | 'borderTopColor'): string => {
     const styled = element.closest('main')?.querySelector(selector)
     return styled ? getComputedStyle(styled)[property] : 'gray'
   }
-  const ink = (): string => colourOf('.plot', 'color')
+  const textColour = (): string => colourOf('.plot', 'color')
   const grid = { stroke: () => colourOf('.charts .card', 'borderTopColor'), width: 1 }
   return {
     width: element.clientWidth,
@@ -152,14 +151,14 @@ function optionsOf(
     hooks: {
       setCursor: [
         ({ cursor }) => {
-          pointed.value = cursor.idx ?? null
+          hovered.value = cursor.idx ?? null
         },
       ],
     },
-    scales: { y: { range: (_, __, most) => [0, Math.max(LEAST_TOP, (most ?? 0) * 1.1)] } },
+    scales: { y: { range: (_, __, max) => [0, Math.max(Y_MAX_FLOOR, (max ?? 0) * 1.1)] } },
     axes: [
       {
-        stroke: ink,
+        stroke: textColour,
         font: AXIS_FONT,
         grid,
         ticks: { show: false },
@@ -168,9 +167,9 @@ function optionsOf(
         values: (_, marks) => marks.map(hourAndMinute),
       },
       {
-        ...{ stroke: ink, font: AXIS_FONT, grid, ticks: { show: false }, size: 58, space: 32 },
-        // What is counted has no halves.
-        ...(chart.format === whole ? { incrs: WHOLE_STEPS } : {}),
+        ...{ stroke: textColour, font: AXIS_FONT, grid, ticks: { show: false }, size: 58, space: 32 },
+        // Counts get integer ticks only.
+        ...(chart.format === formatInteger ? { incrs: INTEGER_TICK_STEPS } : {}),
         values: (_, marks) => marks.map(chart.format),
       },
     ],
@@ -186,11 +185,11 @@ function optionsOf(
 }
 
 function hourAndMinute(seconds: number): string {
-  return moment(seconds * 1000).slice(-8, -3)
+  return formatDateTime(seconds * 1000).slice(-8, -3)
 }
 
-/** The same for those who see no charts. */
-function Numbers({ history, members, times }: Shown) {
+/** The latest values as a table, for users who cannot see the charts. */
+function MetricsTable({ history, members, times }: ChartData) {
   return (
     <details class="numbers">
       <summary>Show these metrics as a table</summary>
@@ -211,7 +210,7 @@ function Numbers({ history, members, times }: Shown) {
               <th scope="row">{title}</th>
               {members.map(({ id }) => (
                 <td key={id} class="number">
-                  {format(history.line(id, name, times).at(-1))}
+                  {format(history.seriesOf(id, name, times).at(-1))}
                 </td>
               ))}
             </tr>

@@ -1,12 +1,15 @@
-/** The busiest and the refused clients of the member that serves this page. Only root may see them, so they are asked for on demand. */
+/**
+ * Shows the busiest and the refused clients of the member that serves this page. The data requires the root or monitor role, so it is
+ * fetched only when the section is opened.
+ */
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { ClientsJson } from '../../../src/api.ts'
-import { askJson } from '../../api/http.ts'
-import { whileLookedAt } from '../../api/polling.ts'
-import { number, UNKNOWN, whole } from '../../format.ts'
+import { fetchJson } from '../../api/http.ts'
+import { pollWhileVisible } from '../../api/polling.ts'
+import { formatInteger, formatNumber, UNKNOWN } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { cluster, logins } from '../../state.ts'
+import { cluster, loginVersion } from '../../state.ts'
 
 export function Clients() {
   const isOpen = useSignal(false)
@@ -24,24 +27,26 @@ export function Clients() {
 }
 
 function ClientTable() {
-  const seen = useSignal<ClientsJson | Error | undefined>(undefined)
-  const of = cluster.value
+  const result = useSignal<ClientsJson | Error | undefined>(undefined)
+  const currentCluster = cluster.value
   useEffect(() => {
-    const end = new AbortController()
-    void whileLookedAt(end.signal, async () => {
+    const abortController = new AbortController()
+    void pollWhileVisible(abortController.signal, async () => {
       try {
-        seen.value = await askJson<ClientsJson>(of, 'muster/v1/clients', { signal: end.signal })
+        result.value = await fetchJson<ClientsJson>(currentCluster, 'muster/v1/clients', {
+          signal: abortController.signal,
+        })
       } catch (error) {
-        if (!end.signal.aborted) seen.value = error as Error
-        // Asking on would offer a login again and again.
-        end.abort()
+        if (!abortController.signal.aborted) result.value = error as Error
+        // Stop polling, because each further request would prompt for a login again.
+        abortController.abort()
       }
     })
-    return () => end.abort()
-  }, [of, logins.value])
-  if (seen.value === undefined) return <p class="quiet">Loading…</p>
-  if (seen.value instanceof Error) return <Notice kind="bad">{seen.value.message}</Notice>
-  const { seconds, refused, busiest } = seen.value
+    return () => abortController.abort()
+  }, [currentCluster, loginVersion.value])
+  if (result.value === undefined) return <p class="quiet">Loading…</p>
+  if (result.value instanceof Error) return <Notice kind="bad">{result.value.message}</Notice>
+  const { seconds, refused, busiest } = result.value
   const rows = new Map([...refused, ...busiest].map((client) => [client.address, client]))
   return (
     <section class="card members" aria-label="Clients">
@@ -66,10 +71,10 @@ function ClientTable() {
                 {client.user ?? UNKNOWN}
               </td>
               <td class="number" data-title="Requests/s">
-                {number(client.requests / seconds)}
+                {formatNumber(client.requests / seconds)}
               </td>
               <td class="number" data-title="Refused">
-                {whole(client.refused)}
+                {formatInteger(client.refused)}
               </td>
               <td class="number" data-title="Limit">
                 {client.limit ?? UNKNOWN}

@@ -1,11 +1,11 @@
-/** One colour for each member, the same in all charts and in the table. `cluster.css` has them. */
+/** Assigns each member a colour that is the same in all charts and in the table. The colours are defined in `cluster.css`. */
 
-const COLOURS = 8
-/** By id, in the order in which members were first shown: nobody's colour changes when another one leaves. */
-const given = new Map<string, number>()
+const COLOUR_COUNT = 8
+/** Colours are assigned in the order in which members are first shown, so they do not change when a member leaves. */
+const colourById = new Map<string, number>()
 
 export function colourClass(id: string): string {
-  const colour = given.get(id) ?? given.size
-  given.set(id, colour)
-  return `colour-${colour % COLOURS}`
+  const colour = colourById.get(id) ?? colourById.size
+  colourById.set(id, colour)
+  return `colour-${colour % COLOUR_COUNT}`
 }

@@ -1,58 +1,58 @@
-/** The page for a server that is no muster: what every etcd v2 tells. */
+/** The Cluster page for a server that is not muster. It shows the status that any etcd v2 server provides. */
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { type EtcdReport, getEtcd } from '../../api/cluster.ts'
-import { whileLookedAt } from '../../api/polling.ts'
-import { milliseconds, moment, UNKNOWN, whole } from '../../format.ts'
+import { type EtcdReport, getEtcdReport } from '../../api/cluster.ts'
+import { pollWhileVisible } from '../../api/polling.ts'
+import { formatDateTime, formatInteger, formatMs, UNKNOWN } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale } from '../../parts/stale.tsx'
-import { cluster, logins } from '../../state.ts'
+import { cluster, loginVersion } from '../../state.ts'
 
 export function EtcdView() {
   const report = useSignal<EtcdReport | undefined>(undefined)
   const problem = useSignal('')
-  const of = cluster.value
-  const login = logins.value
+  const currentCluster = cluster.value
+  const currentLoginVersion = loginVersion.value
   useEffect(() => {
-    const end = new AbortController()
-    void whileLookedAt(end.signal, async () => {
+    const abortController = new AbortController()
+    void pollWhileVisible(abortController.signal, async () => {
       try {
-        report.value = await getEtcd(of, end.signal)
+        report.value = await getEtcdReport(currentCluster, abortController.signal)
         problem.value = ''
       } catch (error) {
-        if (!end.signal.aborted) problem.value = error instanceof Error ? error.message : String(error)
+        if (!abortController.signal.aborted) problem.value = error instanceof Error ? error.message : String(error)
       }
     })
-    return () => end.abort()
-  }, [of, login])
-  const shown = report.value
+    return () => abortController.abort()
+  }, [currentCluster, currentLoginVersion])
+  const current = report.value
   return (
     <>
       <div class="cluster-head">
         <h1>Cluster</h1>
-        {shown !== undefined && (
-          <p class="quiet">This server is etcd {shown.version}. It reports fewer metrics than muster.</p>
+        {current !== undefined && (
+          <p class="quiet">This server is etcd {current.version}. It reports fewer metrics than muster.</p>
         )}
       </div>
       {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-      {shown !== undefined && shown.self.leaderInfo.leader === '' && (
+      {current !== undefined && current.self.leaderInfo.leader === '' && (
         <Notice kind="bad">There is no leader, so writes fail. Check that a majority of the members is running.</Notice>
       )}
-      {shown !== undefined && shown.self.leaderInfo.leader !== '' && problem.value === '' && !isStale.value && (
+      {current !== undefined && current.self.leaderInfo.leader !== '' && problem.value === '' && !isStale.value && (
         <Notice kind="good">
           <strong>Healthy.</strong> This server has a leader and reaches a majority.
         </Notice>
       )}
-      {shown !== undefined && <Members report={shown} />}
+      {current !== undefined && <EtcdMemberTable report={current} />}
     </>
   )
 }
 
-function Members({ report }: { readonly report: EtcdReport }) {
+function EtcdMemberTable({ report }: { readonly report: EtcdReport }) {
   const { members, self, followers } = report
   const { leader } = self.leaderInfo
-  // Only the leader knows how the others are.
+  // Only the leader has follower statistics.
   const isLeader = Object.keys(followers).length > 0
   return (
     <section class="card members" aria-label="Members">
@@ -80,19 +80,19 @@ function Members({ report }: { readonly report: EtcdReport }) {
                   </small>
                 </th>
                 <td class="role">
-                  <Role isLeader={id === leader} hasStarted={name !== ''} />
+                  <RoleTag isLeader={id === leader} hasStarted={name !== ''} />
                 </td>
                 <td class="number" data-title="Started">
-                  {id === self.id ? moment(Date.parse(self.startTime)) : UNKNOWN}
+                  {id === self.id ? formatDateTime(Date.parse(self.startTime)) : UNKNOWN}
                 </td>
                 {isLeader && (
                   <td class="number" data-title="Latency">
-                    {milliseconds(follower && follower.latency.current * 1000)}
+                    {formatMs(follower && follower.latency.current * 1000)}
                   </td>
                 )}
                 {isLeader && (
                   <td class="number" data-title="Failures">
-                    {whole(follower?.counts.fail)}
+                    {formatInteger(follower?.counts.fail)}
                   </td>
                 )}
               </tr>
@@ -104,7 +104,7 @@ function Members({ report }: { readonly report: EtcdReport }) {
   )
 }
 
-function Role({ isLeader, hasStarted }: { readonly isLeader: boolean; readonly hasStarted: boolean }) {
+function RoleTag({ isLeader, hasStarted }: { readonly isLeader: boolean; readonly hasStarted: boolean }) {
   if (isLeader) return <span class="tag good">leader</span>
   return hasStarted ? <span class="tag">follower</span> : <span class="tag look">not started</span>
 }

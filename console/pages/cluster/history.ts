@@ -1,28 +1,26 @@
 /**
- * The last hour of all members, as far as it was told, side by side for charts.
- *
- * Owns: putting new samples behind old ones, and forgetting what is older than an hour.
+ * Collects the metric samples of all members for the charts, and drops samples older than an hour.
  */
-import type { ClusterReport, FigureName } from '../../api/cluster.ts'
+import type { ClusterOverview, MemberMetricName } from '../../api/cluster.ts'
 
 const HOUR_MS = 3_600_000
-/** Charts of members that have just started show no less. */
-const SHORTEST_MS = 300_000
+/** The minimum time span of a chart, for members that have just started. */
+const SPAN_MS_MIN = 300_000
 
-type Samples = Map<number, Partial<Record<FigureName, number | null>>>
+type SamplesByTime = Map<number, Partial<Record<MemberMetricName, number | null>>>
 
-export class History {
-  readonly #members = new Map<string, Samples>()
-  #everyMs = 5000
+export class MetricHistory {
+  readonly #members = new Map<string, SamplesByTime>()
+  #intervalMs = 5000
   /** Wall time of the latest sample; 0 before the first. */
   latestMs = 0
 
-  add({ members }: ClusterReport): void {
+  add({ members }: ClusterOverview): void {
     for (const { id, figures } of members) {
       if (figures === undefined) continue
       const samples = this.#samplesOf(id)
-      this.#everyMs = figures.everyMs
-      for (const [name, values] of Object.entries(figures.values) as [FigureName, readonly (number | null)[]][]) {
+      this.#intervalMs = figures.everyMs
+      for (const [name, values] of Object.entries(figures.values) as [MemberMetricName, readonly (number | null)[]][]) {
         values.forEach((value, at) => {
           const ms = figures.fromMs + at * figures.everyMs
           const sample = samples.get(ms) ?? {}
@@ -37,31 +35,31 @@ export class History {
     }
   }
 
-  /** Whether there is anything of this member to draw. */
-  knows(id: string): boolean {
+  /** Whether there are any samples of this member. */
+  hasSamples(id: string): boolean {
     return this.#samplesOf(id).size > 0
   }
 
-  /** What to ask for next: what any of those that answer has told last. */
-  nextMs({ members }: ClusterReport): number {
-    const here = members.filter(({ answers }) => answers === 'now')
-    return Math.min(this.latestMs, ...here.map(({ id }) => Math.max(0, ...this.#samplesOf(id).keys())))
+  /** The `since` time for the next request: the earliest of the reachable members' latest samples. */
+  nextSinceMs({ members }: ClusterOverview): number {
+    const reachable = members.filter(({ answers }) => answers === 'now')
+    return Math.min(this.latestMs, ...reachable.map(({ id }) => Math.max(0, ...this.#samplesOf(id).keys())))
   }
 
-  /** Seconds since 1970, evenly over the hour, or from the first sample on. */
+  /** The x values in seconds since 1970, evenly spaced over the last hour, or from the first sample if that is more recent. */
   times(): number[] {
     const firsts = [...this.#members.values()].map((samples) => Math.min(...samples.keys()))
-    const spanMs = Math.max(SHORTEST_MS, this.latestMs - Math.min(...firsts) + this.#everyMs)
-    const count = Math.min(HOUR_MS, spanMs) / this.#everyMs
-    return Array.from({ length: count }, (_, at) => (this.latestMs - (count - 1 - at) * this.#everyMs) / 1000)
+    const spanMs = Math.max(SPAN_MS_MIN, this.latestMs - Math.min(...firsts) + this.#intervalMs)
+    const count = Math.min(HOUR_MS, spanMs) / this.#intervalMs
+    return Array.from({ length: count }, (_, at) => (this.latestMs - (count - 1 - at) * this.#intervalMs) / 1000)
   }
 
-  line(id: string, name: FigureName, times: readonly number[]): (number | null)[] {
+  seriesOf(id: string, name: MemberMetricName, times: readonly number[]): (number | null)[] {
     const samples = this.#samplesOf(id)
     return times.map((seconds) => samples.get(seconds * 1000)?.[name] ?? null)
   }
 
-  #samplesOf(id: string): Samples {
+  #samplesOf(id: string): SamplesByTime {
     let samples = this.#members.get(id)
     if (samples === undefined) {
       samples = new Map()

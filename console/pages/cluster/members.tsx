@@ -1,47 +1,48 @@
-/** The members, one a row; on narrow screens one a card. */
+/** The table of members. On narrow screens each row becomes a card. */
 import type { ComponentChildren } from 'preact'
-import type { ClusterMember, ClusterReport } from '../../api/cluster.ts'
-import { bytes, duration, milliseconds, number, UNKNOWN, whole } from '../../format.ts'
-import type { Change } from './changes.tsx'
+import type { ClusterMember, ClusterOverview } from '../../api/cluster.ts'
+import { formatBytes, formatDuration, formatInteger, formatMs, formatNumber, UNKNOWN } from '../../format.ts'
+import type { MembershipChange } from './changes.tsx'
 import { colourClass } from './colours.ts'
 import { nameOf } from './findings.ts'
 
 export interface MemberTableProps {
-  readonly report: ClusterReport
-  /** Undefined: nothing may be changed here. */
-  readonly offer: ((change: Change) => void) | undefined
+  readonly report: ClusterOverview
+  /** Opens the dialog for a change. Undefined if the user may not change the members. */
+  readonly offer: ((change: MembershipChange) => void) | undefined
 }
 
 interface Column {
   readonly title: string
   readonly cell: (member: ClusterMember) => ComponentChildren
-  /** What the title leaves open. */
+  /** A tooltip that explains the title. */
   readonly hint?: string
 }
 
 const COLUMNS: readonly Column[] = [
-  { title: 'Term', cell: ({ term }) => whole(term) },
-  { title: 'Index', hint: 'The store index, as clients see it', cell: ({ storeIndex }) => whole(storeIndex) },
+  { title: 'Term', cell: ({ term }) => formatInteger(term) },
+  { title: 'Index', hint: 'The store index, as clients see it', cell: ({ storeIndex }) => formatInteger(storeIndex) },
   {
     title: 'Lag',
     hint: 'Raft log entries that the leader has and this member lacks',
-    cell: ({ behind }) => whole(behind),
+    cell: ({ behind }) => formatInteger(behind),
   },
-  { title: 'Reads/s', cell: ({ now }) => number(now?.reads) },
-  { title: 'Writes/s', cell: ({ now }) => number(now?.writes) },
-  { title: 'Loop delay', cell: ({ now }) => milliseconds(now?.loopMs) },
-  { title: 'Memory', cell: ({ now }) => bytes(now?.memoryBytes) },
-  { title: 'Data', cell: ({ dataBytes }) => bytes(dataBytes) },
-  { title: 'Disk free', cell: ({ diskFreeBytes }) => bytes(diskFreeBytes) },
-  { title: 'Clients', cell: ({ now }) => whole(now?.connections) },
+  { title: 'Reads/s', cell: ({ now }) => formatNumber(now?.reads) },
+  { title: 'Writes/s', cell: ({ now }) => formatNumber(now?.writes) },
+  { title: 'Loop delay', cell: ({ now }) => formatMs(now?.loopMs) },
+  { title: 'Memory', cell: ({ now }) => formatBytes(now?.memoryBytes) },
+  { title: 'Data', cell: ({ dataBytes }) => formatBytes(dataBytes) },
+  { title: 'Disk free', cell: ({ diskFreeBytes }) => formatBytes(diskFreeBytes) },
+  { title: 'Clients', cell: ({ now }) => formatInteger(now?.connections) },
   { title: 'Version', cell: ({ version }) => version ?? UNKNOWN },
   {
     title: 'Uptime',
-    cell: ({ startMs, answers }) => (answers === 'now' && startMs ? duration((Date.now() - startMs) / 1000) : UNKNOWN),
+    cell: ({ startMs, answers }) =>
+      answers === 'now' && startMs ? formatDuration((Date.now() - startMs) / 1000) : UNKNOWN,
   },
 ]
 
-export function MemberTable({ report, offer }: MemberTableProps) {
+export function MemberTable({ report, offer: onChange }: MemberTableProps) {
   const { members } = report
   return (
     <section class="card members" aria-label="Members">
@@ -55,7 +56,7 @@ export function MemberTable({ report, offer }: MemberTableProps) {
                 {title}
               </th>
             ))}
-            {offer !== undefined && (
+            {onChange !== undefined && (
               <th>
                 <span class="unseen">Actions</span>
               </th>
@@ -66,21 +67,21 @@ export function MemberTable({ report, offer }: MemberTableProps) {
           {members.map((member) => (
             <tr key={member.id} class={member.answers === 'silent' ? 'silent' : ''}>
               <th scope="row" class="who-is">
-                <Name member={member} report={report} />
+                <MemberName member={member} report={report} />
               </th>
               <td class="role">
-                <Role member={member} />
+                <RoleTag member={member} />
               </td>
               {COLUMNS.map(({ title, cell }) => (
                 <td key={title} class="number" data-title={title}>
-                  {/* What a silent member said last is old, and a new leader does not know its lag. */}
+                  {/* An unreachable member's last values are stale, and a new leader does not have its lag. */}
                   {member.answers === 'silent' ? UNKNOWN : cell(member)}
                 </td>
               ))}
-              {offer !== undefined && (
+              {onChange !== undefined && (
                 <td class="changes">
                   {member.id === report.leader && members.length > 1 && (
-                    <button type="button" onClick={() => offer({ kind: 'handOver', member })}>
+                    <button type="button" onClick={() => onChange({ kind: 'handOver', member })}>
                       Hand over
                     </button>
                   )}
@@ -88,7 +89,7 @@ export function MemberTable({ report, offer }: MemberTableProps) {
                     <button
                       type="button"
                       aria-label={`Remove ${nameOf(member)}`}
-                      onClick={() => offer({ kind: 'remove', member })}
+                      onClick={() => onChange({ kind: 'remove', member })}
                     >
                       Remove
                     </button>
@@ -103,7 +104,7 @@ export function MemberTable({ report, offer }: MemberTableProps) {
   )
 }
 
-function Name({ member, report }: { readonly member: ClusterMember; readonly report: ClusterReport }) {
+function MemberName({ member, report }: { readonly member: ClusterMember; readonly report: ClusterOverview }) {
   const { id, name, clientURLs, peerURLs } = member
   return (
     <>
@@ -120,7 +121,7 @@ function Name({ member, report }: { readonly member: ClusterMember; readonly rep
   )
 }
 
-function Role({ member }: { readonly member: ClusterMember }) {
+function RoleTag({ member }: { readonly member: ClusterMember }) {
   const { answers, isLearner, role, name } = member
   if (answers === 'silent' && name === '') return <span class="tag look">not started</span>
   if (answers === 'silent') return <span class="tag health bad">unreachable</span>

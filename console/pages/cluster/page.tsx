@@ -1,93 +1,92 @@
 /**
- * The first page: what needs attention, who the members are, and their last hour.
- *
- * Owns: asking for all of it, and what follows from having no answer. Leaves to others: each part of the page.
+ * The Cluster page, which is the default page. It shows what needs attention, the members, and their metrics for the last hour. This file
+ * polls the cluster's status and handles a lost connection.
  */
 
 import { useSignal } from '@preact/signals'
 import { Fragment } from 'preact'
 import { useEffect, useMemo } from 'preact/hooks'
 import { BUILT_IN_ROLES } from '../../../src/api.ts'
-import { type ClusterReport, getCluster } from '../../api/cluster.ts'
-import { whileLookedAt } from '../../api/polling.ts'
-import { moment } from '../../format.ts'
-import { hasRole, mayAdminister } from '../../me.ts'
+import { type ClusterOverview, getCluster } from '../../api/cluster.ts'
+import { pollWhileVisible } from '../../api/polling.ts'
+import { formatDateTime } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale } from '../../parts/stale.tsx'
-import { cluster, logins } from '../../state.ts'
+import { hasRole, mayAdminister } from '../../permissions.ts'
+import { cluster, loginVersion } from '../../state.ts'
 import { AttentionList } from './attention.tsx'
-import { type Change, ChangeDialog } from './changes.tsx'
+import { type MembershipChange, MembershipDialog } from './changes.tsx'
 import { Charts } from './charts.tsx'
 import { Clients } from './clients.tsx'
 import { EtcdView } from './etcd.tsx'
-import { findings, nameOf, quorum } from './findings.ts'
-import { History } from './history.ts'
+import { findProblems, nameOf, quorumOf } from './findings.ts'
+import { MetricHistory } from './history.ts'
 import { MemberTable } from './members.tsx'
 
-type Seen = { readonly report: ClusterReport; readonly atMs: number } | 'etcd' | undefined
+type ClusterPageData = { readonly report: ClusterOverview; readonly atMs: number } | 'etcd' | undefined
 
 export function ClusterPage() {
-  const seen = useSignal<Seen>(undefined)
+  const data = useSignal<ClusterPageData>(undefined)
   const problem = useSignal('')
-  const change = useSignal<Change | undefined>(undefined)
-  const history = useMemo(() => new History(), [])
-  const of = cluster.value
-  const login = logins.value
+  const change = useSignal<MembershipChange | undefined>(undefined)
+  const history = useMemo(() => new MetricHistory(), [])
+  const currentCluster = cluster.value
+  const currentLoginVersion = loginVersion.value
   useEffect(() => {
-    const end = new AbortController()
+    const abortController = new AbortController()
     let sinceMs = 0
-    void whileLookedAt(end.signal, async () => {
+    void pollWhileVisible(abortController.signal, async () => {
       try {
-        const report = await getCluster(of, sinceMs, end.signal)
+        const report = await getCluster(currentCluster, sinceMs, abortController.signal)
         problem.value = ''
         if (report === undefined) {
-          seen.value = 'etcd'
-          end.abort()
+          data.value = 'etcd'
+          abortController.abort()
           return
         }
         history.add(report)
-        sinceMs = history.nextMs(report)
-        seen.value = { report, atMs: Date.now() }
+        sinceMs = history.nextSinceMs(report)
+        data.value = { report, atMs: Date.now() }
       } catch (error) {
-        if (!end.signal.aborted) problem.value = error instanceof Error ? error.message : String(error)
+        if (!abortController.signal.aborted) problem.value = error instanceof Error ? error.message : String(error)
       }
     })
-    return () => end.abort()
-  }, [of, login])
+    return () => abortController.abort()
+  }, [currentCluster, currentLoginVersion])
 
-  const shown = seen.value
-  if (shown === 'etcd') return <EtcdView />
-  const offer = !mayAdminister.value
+  const current = data.value
+  if (current === 'etcd') return <EtcdView />
+  const openDialog = !mayAdminister.value
     ? undefined
-    : (wanted: Change): void => {
-        change.value = wanted
+    : (requested: MembershipChange): void => {
+        change.value = requested
       }
   return (
     <>
       <div class="cluster-head">
         <h1>Cluster</h1>
-        {shown !== undefined && <Summary report={shown.report} />}
-        {shown !== undefined && offer !== undefined && (
-          <button type="button" onClick={() => offer({ kind: 'add' })}>
+        {current !== undefined && <Summary report={current.report} />}
+        {current !== undefined && openDialog !== undefined && (
+          <button type="button" onClick={() => openDialog({ kind: 'add' })}>
             Add a member
           </button>
         )}
       </div>
-      {problem.value !== '' && <Lost problem={problem.value} seen={shown} />}
-      {shown === undefined && problem.value === '' && <p class="quiet">Loading…</p>}
-      {shown !== undefined && (
+      {problem.value !== '' && <ConnectionLostNotice problem={problem.value} data={current} />}
+      {current === undefined && problem.value === '' && <p class="quiet">Loading…</p>}
+      {current !== undefined && (
         <>
-          {problem.value === '' && <Findings report={shown.report} />}
-          {problem.value === '' && <AttentionList areMembersWell={findings(shown.report).length === 0} />}
-          <MemberTable report={shown.report} offer={offer} />
-          <Charts report={shown.report} history={history} />
+          {problem.value === '' && <Findings report={current.report} />}
+          {problem.value === '' && <AttentionList areMembersHealthy={findProblems(current.report).length === 0} />}
+          <MemberTable report={current.report} offer={openDialog} />
+          <Charts report={current.report} history={history} />
           {hasRole(BUILT_IN_ROLES.monitor) && <Clients />}
         </>
       )}
-      {shown !== undefined && change.value !== undefined && (
-        <ChangeDialog
+      {current !== undefined && change.value !== undefined && (
+        <MembershipDialog
           change={change.value}
-          report={shown.report}
+          report={current.report}
           onClose={() => {
             change.value = undefined
           }}
@@ -97,24 +96,24 @@ export function ClusterPage() {
   )
 }
 
-function Summary({ report }: { readonly report: ClusterReport }) {
-  const { voters, needed } = quorum(report)
+function Summary({ report }: { readonly report: ClusterOverview }) {
+  const { voters, needed } = quorumOf(report)
   const leader = report.members.find(({ id }) => id === report.leader)
-  const who =
+  const leaderText =
     leader === undefined
       ? 'No leader'
-      : `Leader: ${nameOf(leader)}${report.leaderSinceMs === null ? '' : `, since ${moment(report.leaderSinceMs)}`}`
-  const size =
+      : `Leader: ${nameOf(leader)}${report.leaderSinceMs === null ? '' : `, since ${formatDateTime(report.leaderSinceMs)}`}`
+  const sizeText =
     voters === 1 ? 'One member: add two more to tolerate a failure' : `${voters} voting members, quorum is ${needed}`
   return (
     <p class="quiet" data-testid="summary">
-      {who}. {size}.
+      {leaderText}. {sizeText}.
     </p>
   )
 }
 
-function Findings({ report }: { readonly report: ClusterReport }) {
-  const found = findings(report)
+function Findings({ report }: { readonly report: ClusterOverview }) {
+  const found = findProblems(report)
   if (found.length === 0) {
     if (isStale.value) return null
     const { length } = report.members
@@ -135,17 +134,17 @@ function Findings({ report }: { readonly report: ClusterReport }) {
   )
 }
 
-/** The server of this page is gone: the others have the same page. */
-function Lost({ problem, seen }: { readonly problem: string; readonly seen: Seen }) {
-  if (seen === undefined || seen === 'etcd') return <Notice kind="bad">{problem}</Notice>
-  const { report, atMs } = seen
+/** Shown when the server of this page is unreachable. It links to the consoles of the other members. */
+function ConnectionLostNotice({ problem, data }: { readonly problem: string; readonly data: ClusterPageData }) {
+  if (data === undefined || data === 'etcd') return <Notice kind="bad">{problem}</Notice>
+  const { report, atMs } = data
   const others = report.members.flatMap((member) => {
     const url = member.clientURLs.find((one) => /^https?:/.test(one))
     return url === undefined || member.id === report.asked || member.answers === 'silent' ? [] : [{ member, url }]
   })
   return (
     <Notice kind="bad">
-      {problem} The data below is from {moment(atMs)}.
+      {problem} The data below is from {formatDateTime(atMs)}.
       {cluster.value.name === '' && others.length > 0 && (
         <>
           {' Try the console of another member: '}

@@ -1,90 +1,90 @@
-/** The buttons of the open key or directory, and the questions that some of them ask. */
+/** The action buttons for the selected key or directory, and the dialogs that they open. */
 import { useSignal } from '@preact/signals'
-import type { Node } from '../../api/keys.ts'
-import { messageOf } from '../../api/messages.ts'
-import { mayWrite, mayWriteBelow } from '../../me.ts'
-import { copyText, curlLine, download } from './copy.ts'
+import type { KeyNode } from '../../api/keys.ts'
+import { describeError } from '../../api/messages.ts'
+import { mayWrite, mayWriteBelow } from '../../permissions.ts'
+import { copyText, curlCommand, download } from './copy.ts'
 import { CreateDialog } from './create.tsx'
 import { ImportDialog } from './import-dialog.tsx'
+import { serializeExport } from './import-export.ts'
 import { MoveDialog } from './move-dialog.tsx'
 import { nameOf, parentOf } from './paths.ts'
 import { RemoveDialog } from './remove.tsx'
-import type { KeysSession, Question } from './session.ts'
+import type { DialogRequest, KeysSession } from './session.ts'
 import { readSubtree } from './subtree.ts'
-import { writeFile } from './transfer.ts'
 
-export function Actions({ session, node }: { readonly session: KeysSession; readonly node: Node }) {
-  const said = useSignal('')
+export function Actions({ session, node }: { readonly session: KeysSession; readonly node: KeyNode }) {
+  const statusText = useSignal('')
   const isDirectory = node.dir === true
-  const ask = (kind: Question['kind']) => () => {
-    session.question.value = { kind, node }
+  const openDialog = (kind: DialogRequest['kind']) => () => {
+    session.dialog.value = { kind, node }
   }
-  const doAndSay = (work: () => Promise<void>, done: string) => () => {
+  const runAndReport = (work: () => Promise<void>, successText: string) => () => {
     work().then(
       () => {
-        said.value = done
+        statusText.value = successText
       },
       (error: unknown) => {
-        said.value = messageOf(error)
+        statusText.value = describeError(error)
       },
     )
   }
   const exportFile = async (): Promise<void> => {
     const { nodes } = await readSubtree(session.cluster, node.key)
-    download(`${nameOf(node.key).replaceAll('/', 'keys')}.json`, writeFile(node.key, nodes), 'application/json')
+    download(`${nameOf(node.key).replaceAll('/', 'keys')}.json`, serializeExport(node.key, nodes), 'application/json')
   }
   const canCreate = mayWriteBelow(isDirectory ? node.key : parentOf(node.key))
   return (
     <div class="bar">
       {canCreate && (
-        <button type="button" onClick={ask('create')}>
+        <button type="button" onClick={openDialog('create')}>
           New…
         </button>
       )}
       {mayWrite(node.key, isDirectory) && node.key !== '/' && (
         <>
-          <button type="button" onClick={ask('move')}>
+          <button type="button" onClick={openDialog('move')}>
             Move…
           </button>
-          <button type="button" class="danger" onClick={ask('remove')}>
+          <button type="button" class="danger" onClick={openDialog('remove')}>
             Delete…
           </button>
         </>
       )}
       {isDirectory && (
-        <button type="button" onClick={doAndSay(exportFile, 'Exported.')}>
+        <button type="button" onClick={runAndReport(exportFile, 'Exported.')}>
           Export
         </button>
       )}
       {isDirectory && canCreate && (
-        <button type="button" onClick={ask('import')}>
+        <button type="button" onClick={openDialog('import')}>
           Import…
         </button>
       )}
-      <button type="button" class="plain" onClick={doAndSay(() => copyText(node.key), 'Path copied.')}>
+      <button type="button" class="plain" onClick={runAndReport(() => copyText(node.key), 'Path copied.')}>
         Copy path
       </button>
       <button
         type="button"
         class="plain"
-        onClick={doAndSay(() => copyText(curlLine(session.cluster, node.key)), 'curl command copied.')}
+        onClick={runAndReport(() => copyText(curlCommand(session.cluster, node.key)), 'curl command copied.')}
       >
         Copy as curl
       </button>
       <span class="quiet" role="status">
-        {said.value}
+        {statusText.value}
       </span>
     </div>
   )
 }
 
-/** The one that is open. It stays when its key goes, which moving and deleting are about. */
-export function Questions({ session }: { readonly session: KeysSession }) {
-  const question = session.question.value
-  if (question === undefined) return null
-  const { kind, node } = question
+/** Renders the open dialog, if any. It stays open when its key disappears, as happens during a move or a delete. */
+export function ActionDialog({ session }: { readonly session: KeysSession }) {
+  const dialog = session.dialog.value
+  if (dialog === undefined) return null
+  const { kind, node } = dialog
   const onClose = (): void => {
-    session.question.value = undefined
+    session.dialog.value = undefined
   }
   const directory = node.dir === true ? node.key : parentOf(node.key)
   if (kind === 'create') return <CreateDialog session={session} directory={directory} onClose={onClose} />

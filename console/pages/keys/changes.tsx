@@ -1,29 +1,27 @@
 /**
- * What happened to a key, or below a directory, as far back as the server remembers; newest first.
- *
- * Owns: how it is shown. Leaves to others: asking for it (past.ts).
+ * Shows the changes to a key, or below a directory, that are still in the server's history, newest first. key-history.ts loads them.
  */
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { KeyEvent } from '../../api/keys.ts'
-import { messageOf } from '../../api/messages.ts'
-import { moment } from '../../format.ts'
-import { mayWrite } from '../../me.ts'
+import { describeError } from '../../api/messages.ts'
+import { formatDateTime } from '../../format.ts'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
+import { mayWrite } from '../../permissions.ts'
 import { hrefOf } from '../../state.ts'
-import { Difference } from './differences.tsx'
-import { isRemoval } from './levels.ts'
-import { followPast, KEPT_MAX, type Past } from './past.ts'
+import { ValueDiff } from './diff.tsx'
+import { EVENTS_MAX, followHistory, type KeyHistory } from './key-history.ts'
 import { isBelow, namesOf } from './paths.ts'
 import { RevertDialog } from './revert-dialog.tsx'
 import type { KeysSession } from './session.ts'
+import { isRemoval } from './tree-model.ts'
 
-/** Shown at first, and more with each press of the button. */
-const PAGE = 30
+/** The number of changes shown at first, and added by each click on the button. */
+const PAGE_SIZE = 30
 
-const WORDS: Readonly<Record<string, string>> = {
+const ACTION_LABELS: Readonly<Record<string, string>> = {
   create: 'created',
   set: 'set',
   update: 'changed',
@@ -34,63 +32,67 @@ const WORDS: Readonly<Record<string, string>> = {
 }
 
 export function Changes({ session, path }: { readonly session: KeysSession; readonly path: string }) {
-  const past = useSignal<Past | undefined>(undefined)
+  const history = useSignal<KeyHistory | undefined>(undefined)
   const problem = useSignal('')
-  const shown = useSignal(PAGE)
-  const takenBack = useSignal<number | undefined>(undefined)
+  const shownCount = useSignal(PAGE_SIZE)
+  const revertIndex = useSignal<number | undefined>(undefined)
   useEffect(() => {
-    const end = new AbortController()
-    followPast(session, path, end.signal, (now) => {
-      past.value = now
+    const abortController = new AbortController()
+    followHistory(session, path, abortController.signal, (latest) => {
+      history.value = latest
     }).catch((error: unknown) => {
-      if (!end.signal.aborted) problem.value = messageOf(error)
+      if (!abortController.signal.aborted) problem.value = describeError(error)
     })
-    return () => end.abort()
+    return () => abortController.abort()
   }, [])
   if (problem.value !== '') return <Notice kind="bad">{problem.value}</Notice>
-  if (past.value === undefined) return <p class="quiet">Loading the history…</p>
-  const { events, isCut, first } = past.value
-  const takeBack = (index: number | undefined) => () => {
-    takenBack.value = index
+  if (history.value === undefined) return <p class="quiet">Loading the history…</p>
+  const { events, isTruncated, first } = history.value
+  const setRevertIndex = (index: number | undefined) => () => {
+    revertIndex.value = index
   }
-  /** Keys that something happened to since, and directories that went with all that was in them. */
-  const later = new Set<string>()
-  const gone: string[] = []
+  /** Keys that were changed by a newer event, and directories that a newer event deleted with their contents. */
+  const changedLater = new Set<string>()
+  const deletedDirectories: string[] = []
   return (
     <section aria-label="Changes" class="changes">
       <p class="quiet">
         {first !== undefined && `The history begins at index ${first.toLocaleString('en')}.`}
         {events.length === 0 &&
           (first === undefined ? 'The history has no changes for this path.' : ' It has no changes for this path.')}
-        {isCut && ` Showing the newest ${KEPT_MAX.toLocaleString('en')}.`}
+        {isTruncated && ` Showing the newest ${EVENTS_MAX.toLocaleString('en')}.`}
       </p>
       <ol>
-        {events.slice(0, shown.value).map((event, at) => {
+        {events.slice(0, shownCount.value).map((event, at) => {
           const { key } = event.node
-          const isNewest = !later.has(key) && !gone.some((directory) => isBelow(directory, key))
-          later.add(key)
-          if (isRemoval(event) && event.prevNode?.dir === true) gone.push(key)
+          const isNewest = !changedLater.has(key) && !deletedDirectories.some((directory) => isBelow(directory, key))
+          changedLater.add(key)
+          if (isRemoval(event) && event.prevNode?.dir === true) deletedDirectories.push(key)
           const { transaction } = event
-          const goesOn = transaction !== undefined && events[at - 1]?.transaction?.firstIndex === transaction.firstIndex
-          const canTakeBack = first === undefined && mayWrite(key)
+          const isSameTransaction =
+            transaction !== undefined && events[at - 1]?.transaction?.firstIndex === transaction.firstIndex
+          const canRevert = first === undefined && mayWrite(key)
           return (
-            <li key={event.node.modifiedIndex} class={goesOn ? 'goes-on' : undefined}>
-              {!goesOn && (
-                <Byline event={event} onTakeBack={canTakeBack ? takeBack(event.node.modifiedIndex) : undefined} />
+            <li key={event.node.modifiedIndex} class={isSameTransaction ? 'goes-on' : undefined}>
+              {!isSameTransaction && (
+                <AuthorLine
+                  event={event}
+                  onTakeBack={canRevert ? setRevertIndex(event.node.modifiedIndex) : undefined}
+                />
               )}
-              <Change session={session} path={path} event={event} isNewest={isNewest} />
+              <ChangeItem session={session} path={path} event={event} isNewest={isNewest} />
             </li>
           )
         })}
       </ol>
-      {takenBack.value !== undefined && (
-        <RevertDialog cluster={session.cluster} index={takenBack.value} onClose={takeBack(undefined)} />
+      {revertIndex.value !== undefined && (
+        <RevertDialog cluster={session.cluster} index={revertIndex.value} onClose={setRevertIndex(undefined)} />
       )}
-      {events.length > shown.value && (
+      {events.length > shownCount.value && (
         <button
           type="button"
           onClick={() => {
-            shown.value += PAGE
+            shownCount.value += PAGE_SIZE
           }}
         >
           Show older changes
@@ -100,17 +102,23 @@ export function Changes({ session, path }: { readonly session: KeysSession; read
   )
 }
 
-/** Stands once above the events of a transaction. */
-function Byline({ event, onTakeBack }: { readonly event: KeyEvent; readonly onTakeBack: (() => void) | undefined }) {
+/** The author, time and note, shown once above the events of a transaction. */
+function AuthorLine({
+  event,
+  onTakeBack: onRevert,
+}: {
+  readonly event: KeyEvent
+  readonly onTakeBack: (() => void) | undefined
+}) {
   const { time, author, transaction } = event
   if (time === undefined) return null
   return (
     <div class="bar byline">
       {author !== undefined && <strong>{author}</strong>}
-      <time dateTime={time}>{moment(time)}</time>
+      <time dateTime={time}>{formatDateTime(time)}</time>
       {transaction?.note !== undefined && <q>{transaction.note}</q>}
-      {onTakeBack !== undefined && author !== undefined && (
-        <button type="button" onClick={onTakeBack}>
+      {onRevert !== undefined && author !== undefined && (
+        <button type="button" onClick={onRevert}>
           Revert…
         </button>
       )}
@@ -118,52 +126,52 @@ function Byline({ event, onTakeBack }: { readonly event: KeyEvent; readonly onTa
   )
 }
 
-interface ChangeProps {
+interface ChangeItemProps {
   readonly session: KeysSession
   readonly path: string
   readonly event: KeyEvent
-  /** Whether nothing happened to this key since. */
+  /** Whether this is the key's most recent event. */
   readonly isNewest: boolean
 }
 
-function Change({ session, path, event, isNewest }: ChangeProps) {
+function ChangeItem({ session, path, event, isNewest }: ChangeItemProps) {
   const { node, prevNode, action } = event
-  const isGone = isRemoval(event)
-  const isDirectory = (isGone ? (prevNode?.dir ?? node.dir) : node.dir) === true
-  // After a deletion the way back leads to what was there before it.
-  const earlier = isGone ? prevNode?.value : isNewest ? undefined : node.value
+  const isDeleted = isRemoval(event)
+  const isDirectory = (isDeleted ? (prevNode?.dir ?? node.dir) : node.dir) === true
+  // For a deletion, the value to restore is the one before it.
+  const restorableValue = isDeleted ? prevNode?.value : isNewest ? undefined : node.value
   return (
     <>
       <div class="bar">
-        <span class={`tag ${isGone ? 'bad' : ''}`}>{WORDS[action] ?? action}</span>
+        <span class={`tag ${isDeleted ? 'bad' : ''}`}>{ACTION_LABELS[action] ?? action}</span>
         {node.key !== path && (
           <a class="path" href={hrefOf('keys', namesOf(node.key))}>
             {isBelow(path, node.key) ? node.key.slice(path === '/' ? 1 : path.length + 1) : node.key}
           </a>
         )}
         <span class="quiet">index {node.modifiedIndex.toLocaleString('en')}</span>
-        {earlier !== undefined && mayWrite(node.key) && (
-          <button type="button" onClick={() => bringBack(session, node.key, earlier)}>
+        {restorableValue !== undefined && mayWrite(node.key) && (
+          <button type="button" onClick={() => restoreAsDraft(session, node.key, restorableValue)}>
             Restore this value
           </button>
         )}
       </div>
       {isDirectory ? (
-        <p class="quiet">{isGone ? 'The directory and its contents.' : 'A directory.'}</p>
+        <p class="quiet">{isDeleted ? 'The directory and its contents.' : 'A directory.'}</p>
       ) : (
         <Masked path={node.key} values={[prevNode?.value, node.value]}>
-          <Difference before={prevNode?.value ?? ''} now={isGone ? '' : (node.value ?? '')} />
+          <ValueDiff before={prevNode?.value ?? ''} after={isDeleted ? '' : (node.value ?? '')} />
         </Masked>
       )}
     </>
   )
 }
 
-/** Opens the key with an earlier value to be saved: nothing is written before the user says so. */
-async function bringBack(session: KeysSession, key: string, text: string): Promise<void> {
-  await session.show(key)
-  const opened = session.opened.value
+/** Opens the key with an earlier value as an unsaved draft. Nothing is written until the user saves it. */
+async function restoreAsDraft(session: KeysSession, key: string, text: string): Promise<void> {
+  await session.select(key)
+  const selected = session.selected.value
   session.view.value = 'value'
-  session.setDraft(key, { text, base: opened.kind === 'there' ? opened.node.modifiedIndex : undefined })
+  session.setDraft(key, { text, baseIndex: selected.kind === 'found' ? selected.node.modifiedIndex : undefined })
   location.hash = hrefOf('keys', namesOf(key))
 }

@@ -1,8 +1,8 @@
 /**
- * CodeMirror, as this page uses it: a value to read or to change, or two versions of one beside each other.
+ * Wraps CodeMirror to view or edit a value, or to compare two versions of it.
  *
- * Owns: its looks and its place in a shadow root, where it may use style sheets that the content security policy refuses
- * elsewhere. Loaded when the first value is shown.
+ * The editor is placed in a shadow root, where it can use style sheets that the content security policy blocks elsewhere. This module is
+ * loaded when the first value is shown.
  */
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
 import { json } from '@codemirror/lang-json'
@@ -13,22 +13,22 @@ import { highlightSelectionMatches, searchKeymap } from '@codemirror/search'
 import { Compartment, EditorState, type Extension } from '@codemirror/state'
 import { drawSelection, EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view'
 import { tags } from '@lezer/highlight'
-import type { Format } from './formats.ts'
+import type { ValueFormat } from './formats.ts'
 
-/** Two versions beside each other need so many CSS pixels; in less they stand in one text. */
-const BESIDE_MIN = 700
+/** The minimum width in CSS pixels for a side-by-side diff. A narrower editor shows a unified diff. */
+const SIDE_BY_SIDE_WIDTH_MIN = 700
 
 export interface CodeView {
   text(): string
   setText(text: string): void
-  setFormat(format: Format): void
+  setFormat(format: ValueFormat): void
   focus(): void
   destroy(): void
 }
 
 export interface CodeOptions {
   readonly text: string
-  readonly format: Format
+  readonly format: ValueFormat
   /** For screen readers. */
   readonly label: string
   readonly isEditable: boolean
@@ -39,27 +39,27 @@ export interface CodeOptions {
 export function showCode(host: HTMLElement, options: CodeOptions): CodeView {
   const { root, parent } = shadowOf(host)
   const language = new Compartment()
-  const extensions = [extensionsFor(options), language.of(languageOf(options.format)), BOUNDED]
+  const extensions = [extensionsFor(options), language.of(languageOf(options.format)), MAX_HEIGHT_THEME]
   const view = new EditorView({ parent, root, doc: splitLines(options.text), extensions })
   return viewOf(view, language, () => view.destroy())
 }
 
-/** @param before What is there now. `options.text` is what the user wants, and can be changed. */
+/** @param before The value that is currently stored. `options.text` is the user's version, which is editable. */
 export function showComparison(host: HTMLElement, before: string, options: CodeOptions): CodeView {
   const { root, parent } = shadowOf(host)
   const language = new Compartment()
-  const mine = [extensionsFor(options), language.of(languageOf(options.format))]
-  if (host.clientWidth < BESIDE_MIN) {
+  const draftExtensions = [extensionsFor(options), language.of(languageOf(options.format))]
+  if (host.clientWidth < SIDE_BY_SIDE_WIDTH_MIN) {
     const merged = unifiedMergeView({ original: splitLines(before), mergeControls: false })
-    const view = new EditorView({ parent, root, doc: splitLines(options.text), extensions: [mine, merged] })
+    const view = new EditorView({ parent, root, doc: splitLines(options.text), extensions: [draftExtensions, merged] })
     return viewOf(view, language, () => view.destroy())
   }
-  const theirs = extensionsFor({ ...options, isEditable: false, label: 'Current value' })
+  const currentExtensions = extensionsFor({ ...options, isEditable: false, label: 'Current value' })
   const view = new MergeView({
     parent,
     root,
-    a: { doc: splitLines(before), extensions: [theirs, languageOf(options.format)] },
-    b: { doc: splitLines(options.text), extensions: mine },
+    a: { doc: splitLines(before), extensions: [currentExtensions, languageOf(options.format)] },
+    b: { doc: splitLines(options.text), extensions: draftExtensions },
   })
   return viewOf(view.b, language, () => view.destroy())
 }
@@ -74,9 +74,9 @@ function viewOf(view: EditorView, language: Compartment, destroy: () => void): C
   }
 }
 
-/** Only line feeds part lines, so that a value with other line ends is saved with them. */
-const LINES = EditorState.lineSeparator.of('\n')
-const lines = EditorState.create({ extensions: LINES })
+/** Only LF separates lines, so that other line endings in a value are preserved when it is saved. */
+const LINE_SEPARATOR = EditorState.lineSeparator.of('\n')
+const lines = EditorState.create({ extensions: LINE_SEPARATOR })
 
 function splitLines(text: string) {
   return lines.toText(text)
@@ -84,7 +84,7 @@ function splitLines(text: string) {
 
 function extensionsFor({ label, isEditable, onChange }: CodeOptions): Extension {
   return [
-    LINES,
+    LINE_SEPARATOR,
     lineNumbers(),
     foldGutter(),
     highlightSpecialChars(),
@@ -92,7 +92,7 @@ function extensionsFor({ label, isEditable, onChange }: CodeOptions): Extension 
     drawSelection(),
     isEditable ? bracketMatching() : [],
     highlightSelectionMatches(),
-    syntaxHighlighting(COLOURS),
+    syntaxHighlighting(HIGHLIGHT_STYLE),
     EditorView.lineWrapping,
     keymap.of([...defaultKeymap, ...searchKeymap, ...historyKeymap, ...foldKeymap]),
     EditorView.contentAttributes.of({ 'aria-label': label, tabindex: '0' }),
@@ -101,17 +101,17 @@ function extensionsFor({ label, isEditable, onChange }: CodeOptions): Extension 
     EditorView.updateListener.of((update) => {
       if (update.docChanged) onChange?.()
     }),
-    TYPING_OVER,
+    REPLACE_SELECTION_HANDLER,
     EditorView.darkTheme.of(matchMedia('(prefers-color-scheme: dark)').matches),
-    LOOKS,
+    THEME,
   ]
 }
 
 /**
- * Typing over a selection, done by the editor. A browser would give the new text the colour of the old by an inline style, which the
- * content security policy refuses with an error in the log.
+ * Handles typing over a selection in the editor itself. The browser would give the new text the old text's colour with an inline style,
+ * which the content security policy blocks and logs as an error.
  */
-const TYPING_OVER = EditorView.domEventHandlers({
+const REPLACE_SELECTION_HANDLER = EditorView.domEventHandlers({
   beforeinput: (event, view) => {
     const { data, inputType } = event
     if (inputType !== 'insertText' || data === null || view.composing) return false
@@ -123,17 +123,17 @@ const TYPING_OVER = EditorView.domEventHandlers({
   },
 })
 
-/** The browser reports a new selection in a later task, so typing can come first. */
+/** Copies the DOM selection into the editor. The browser reports a new selection in a later task, so input can arrive first. */
 function adoptSelection(view: EditorView): void {
   // Only in Chromium does a shadow root have a selection of its own.
   const root: DocumentOrShadowRoot & Partial<Pick<Document, 'getSelection'>> = view.root
-  const chosen = root.getSelection?.()
-  if (!chosen?.anchorNode || !chosen.focusNode || chosen.isCollapsed) return
-  const anchor = view.posAtDOM(chosen.anchorNode, chosen.anchorOffset)
-  view.dispatch({ selection: { anchor, head: view.posAtDOM(chosen.focusNode, chosen.focusOffset) } })
+  const selection = root.getSelection?.()
+  if (!selection?.anchorNode || !selection.focusNode || selection.isCollapsed) return
+  const anchor = view.posAtDOM(selection.anchorNode, selection.anchorOffset)
+  view.dispatch({ selection: { anchor, head: view.posAtDOM(selection.focusNode, selection.focusOffset) } })
 }
 
-function languageOf(format: Format): Extension {
+function languageOf(format: ValueFormat): Extension {
   if (format === 'json') return json()
   return format === 'yaml' ? yaml() : []
 }
@@ -145,15 +145,15 @@ function shadowOf(host: HTMLElement): { readonly root: ShadowRoot; readonly pare
   return { root, parent }
 }
 
-/** The page's own colours, which follow its light and dark. */
-const COLOURS = HighlightStyle.define([
+/** Uses the page's colour variables, which follow the light or dark theme. */
+const HIGHLIGHT_STYLE = HighlightStyle.define([
   { tag: [tags.propertyName, tags.definition(tags.propertyName), tags.keyword], color: 'var(--accent)' },
   { tag: [tags.string, tags.content], color: 'var(--ink)' },
   { tag: [tags.number, tags.bool, tags.null], color: 'var(--look)' },
   { tag: [tags.comment, tags.punctuation, tags.separator, tags.meta], color: 'var(--quiet)' },
 ])
 
-const LOOKS = EditorView.theme({
+const THEME = EditorView.theme({
   '&': { color: 'var(--ink)', backgroundColor: 'var(--paper)', fontSize: '13px' },
   '&.cm-focused': { outline: '2px solid var(--accent)', outlineOffset: '1px' },
   '.cm-scroller': { fontFamily: 'var(--code)', lineHeight: '1.5' },
@@ -163,5 +163,8 @@ const LOOKS = EditorView.theme({
   '.cm-specialChar': { color: 'var(--bad)' },
 })
 
-/** Of a long text only what is in sight is drawn. Compared texts scroll together, with what is around them. */
-const BOUNDED = EditorView.theme({ '.cm-scroller': { maxHeight: '60vh', overflow: 'auto' } })
+/**
+ * Limits the height, so that only the visible part of a long text is rendered. Diffs do not use this, and scroll together with their
+ * container.
+ */
+const MAX_HEIGHT_THEME = EditorView.theme({ '.cm-scroller': { maxHeight: '60vh', overflow: 'auto' } })

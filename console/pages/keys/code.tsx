@@ -1,40 +1,46 @@
-/** A value in CodeMirror, or two versions of it, loaded when the first is shown. */
+/** A component that shows a value, or a diff of two versions, in CodeMirror. CodeMirror is loaded on first use. */
 import { useEffect, useRef } from 'preact/hooks'
 import type { CodeView } from './code-view.ts'
-import type { Format } from './formats.ts'
+import type { ValueFormat } from './formats.ts'
 
-export interface CodeProps {
-  /** What it begins with. A later one replaces what is there. */
+export interface CodeEditorProps {
+  /** The initial text. When this prop changes, it replaces the editor's content. */
   readonly text: string
-  readonly format: Format
+  readonly format: ValueFormat
   readonly label: string
-  /** Given: the text can be changed. Called with how to read it, once that is possible. */
+  /** If given, the text is editable. Called with the view once the editor has loaded. */
   readonly onReady?: ((view: CodeView) => void) | undefined
   readonly onChange?: (() => void) | undefined
-  /** Given: what is there now, to compare with. */
+  /** If given, the stored value to compare the text with. */
   readonly before?: string | undefined
 }
 
-export function Code({ text, format, label, onReady, onChange, before }: CodeProps) {
+export function CodeEditor({ text, format, label, onReady, onChange, before }: CodeEditorProps) {
   const host = useRef<HTMLDivElement>(null)
   const view = useRef<CodeView | undefined>(undefined)
-  // The newest of each, for a view that outlives this rendering.
-  const change = useRef(onChange)
-  change.current = onChange
-  const wanted = useRef(text)
-  wanted.current = text
+  // Keep the latest props in refs, because the view outlives this render.
+  const latestOnChange = useRef(onChange)
+  latestOnChange.current = onChange
+  const latestText = useRef(text)
+  latestText.current = text
   useEffect(() => {
-    let isWanted = true
+    let isMounted = true
     import('./code-view.ts').then(({ showCode, showComparison }) => {
       const element = host.current
-      if (!isWanted || element === null) return
+      if (!isMounted || element === null) return
       const isEditable = onReady !== undefined
-      const options = { text: wanted.current, format, label, isEditable, onChange: () => change.current?.() }
+      const options = {
+        text: latestText.current,
+        format,
+        label,
+        isEditable,
+        onChange: () => latestOnChange.current?.(),
+      }
       view.current = before === undefined ? showCode(element, options) : showComparison(element, before, options)
       onReady?.(view.current)
     }, console.error)
     return () => {
-      isWanted = false
+      isMounted = false
       view.current?.destroy()
       view.current = undefined
     }

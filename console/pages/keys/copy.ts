@@ -1,9 +1,9 @@
-/** Taking something out of the page: to the clipboard, or as a file. */
-import { type Cluster, loginOf } from '../../api/http.ts'
+/** Helpers to copy text to the clipboard and to download it as a file. */
+import { type ClusterTarget, loginOf } from '../../api/http.ts'
 import { keyPath } from '../../api/keys.ts'
 
 export async function copyText(text: string): Promise<void> {
-  // Browsers offer the clipboard on https and on this machine only; most consoles are elsewhere, on http.
+  // The clipboard API is available only on https and localhost. Most consoles are served over plain http from another host.
   if (isSecureContext) {
     await navigator.clipboard.writeText(text)
     return
@@ -18,9 +18,9 @@ export async function copyText(text: string): Promise<void> {
   if (!isDone) throw new Error('The browser does not let this page copy. Select the text and copy it yourself.')
 }
 
-/** How to read a key from a shell. Names the user, and leaves the password to be asked for. */
-export function curlLine(cluster: Cluster, path: string): string {
-  // encodeURIComponent leaves apostrophes as they are; the shell would end the word there.
+/** Builds a curl command that reads a key. It includes the user name but not the password, for which curl prompts. */
+export function curlCommand(cluster: ClusterTarget, path: string): string {
+  // encodeURIComponent does not escape apostrophes, which would end the shell quoting.
   const url = new URL(cluster.base + keyPath(path), location.origin).href.replaceAll("'", '%27')
   const user = loginOf(cluster)?.replace(/:.*/s, '')
   return `curl ${user === undefined ? '' : `-u '${user.replaceAll("'", "'\\''")}' `}'${url}'`

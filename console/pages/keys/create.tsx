@@ -1,20 +1,20 @@
-/** A new key or directory, never in the place of one that is there. */
+/** The dialog that creates a key or directory. It never overwrites an existing one. */
 
 import { useSignal } from '@preact/signals'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { putKey } from '../../api/keys.ts'
-import { failureOf } from '../../api/messages.ts'
+import { describeWriteFailure } from '../../api/messages.ts'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
-import { SAVES } from '../../shortcuts.ts'
+import { SAVE_SHORTCUT_PROPS } from '../../shortcuts.ts'
 import { hrefOf } from '../../state.ts'
-import { LifeFields, ttlOf } from './life.tsx'
-import { childOf, faultOf, namesOf, pathOf } from './paths.ts'
+import { childOf, namesOf, pathOf, validatePath } from './paths.ts'
 import type { KeysSession } from './session.ts'
+import { TtlFields, ttlOf } from './ttl.tsx'
 
 export interface CreateProps {
   readonly session: KeysSession
-  /** Where it begins. */
+  /** The directory with which the path field is prefilled. */
   readonly directory: string
   readonly onClose: () => void
 }
@@ -23,13 +23,13 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
   const problem = useSignal('')
   const isDirectory = useSignal(false)
   const path = useRef<HTMLInputElement>(null)
-  // The name is typed behind the directory.
+  // Put the cursor after the directory, where the name is typed.
   useLayoutEffect(() => path.current?.setSelectionRange(-1, -1), [])
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     const fields = new FormData(event.currentTarget as HTMLFormElement)
     const key = pathOf(namesOf(String(fields.get('path'))))
-    problem.value = faultOf(key) ?? ''
+    problem.value = validatePath(key) ?? ''
     if (problem.value !== '') return
     const content = isDirectory.value
       ? { dir: 'true' }
@@ -39,7 +39,7 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
       location.hash = hrefOf('keys', namesOf(key))
       onClose()
     } catch (error) {
-      problem.value = failureOf(error)
+      problem.value = describeWriteFailure(error)
     }
   }
   return (
@@ -59,17 +59,17 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
         </label>
         <fieldset class="choice">
           <legend class="offscreen">What to create</legend>
-          {[false, true].map((one) => (
-            <label class="check" key={`${one}`}>
+          {[false, true].map((isDirectoryOption) => (
+            <label class="check" key={`${isDirectoryOption}`}>
               <input
                 type="radio"
                 name="kind"
-                checked={isDirectory.value === one}
+                checked={isDirectory.value === isDirectoryOption}
                 onChange={() => {
-                  isDirectory.value = one
+                  isDirectory.value = isDirectoryOption
                 }}
               />
-              {one ? 'Directory' : 'Key'}
+              {isDirectoryOption ? 'Directory' : 'Key'}
             </label>
           ))}
         </fieldset>
@@ -79,9 +79,9 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
             <textarea name="value" rows={5} spellcheck={false} />
           </label>
         )}
-        <LifeFields />
+        <TtlFields />
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-        <DialogButtons {...SAVES}>Create</DialogButtons>
+        <DialogButtons {...SAVE_SHORTCUT_PROPS}>Create</DialogButtons>
       </form>
     </Dialog>
   )

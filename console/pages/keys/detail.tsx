@@ -1,59 +1,61 @@
-/** What is known of the open key or directory, and what can be done with it. */
+/** The detail pane of the selected key or directory, with its metadata, value, history and actions. */
 
 import type { ComponentChildren } from 'preact'
-import { moment } from '../../format.ts'
-import { mayWrite, readablePaths } from '../../me.ts'
+import { formatDateTime } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { mayWrite, readablePaths } from '../../permissions.ts'
 import { hrefOf } from '../../state.ts'
-import { Actions, Questions } from './actions.tsx'
+import { ActionDialog, Actions } from './actions.tsx'
 import { Changes } from './changes.tsx'
-import { Directory } from './directory.tsx'
-import { Countdown, type Seen } from './life.tsx'
+import { DirectoryTable } from './directory.tsx'
 import { namesOf, pathOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { plural } from './subtree.ts'
-import { Value } from './value.tsx'
+import { Countdown, type FetchedNode } from './ttl.tsx'
+import { ValueViewer } from './value.tsx'
 import { ValueEditor } from './value-editor.tsx'
 
-export function Detail({ session }: { readonly session: KeysSession }) {
-  const opened = session.opened.value
-  const { path } = opened
-  const seen = opened.kind === 'there' ? opened : undefined
-  const isDirectory = seen?.node.dir === true
+export function KeyDetail({ session }: { readonly session: KeysSession }) {
+  const selected = session.selected.value
+  const { path } = selected
+  const fetched = selected.kind === 'found' ? selected : undefined
+  const isDirectory = fetched?.node.dir === true
   const draft = session.drafts.value.get(path)
-  // They have asked for nothing yet, so nothing was denied to them.
-  if (opened.kind === 'refused' && path === '/' && readablePaths.value.length > 0) {
+  // The user has not selected anything yet, so do not show a permission error for the root.
+  if (selected.kind === 'refused' && path === '/' && readablePaths.value.length > 0) {
     return <p class="quiet">Choose a directory.</p>
   }
   return (
     <article class="card detail" aria-label="Open key">
       <Breadcrumbs path={path} />
-      {opened.kind === 'there' && <Actions key={`actions ${path}`} session={session} node={opened.node} />}
-      {seen !== undefined && !isDirectory && <Facts session={session} seen={seen} />}
-      {(opened.kind === 'refused' || opened.kind === 'failed') && (
+      {selected.kind === 'found' && <Actions key={`actions ${path}`} session={session} node={selected.node} />}
+      {fetched !== undefined && !isDirectory && <NodeMetadata session={session} fetched={fetched} />}
+      {(selected.kind === 'refused' || selected.kind === 'failed') && (
         <Notice kind="bad">
-          {opened.message}{' '}
-          <button type="button" onClick={() => session.show(path)}>
+          {selected.message}{' '}
+          <button type="button" onClick={() => session.select(path)}>
             Retry
           </button>
         </Notice>
       )}
-      {opened.kind === 'missing' && draft === undefined && <Missing key={path} session={session} path={path} />}
-      {opened.kind !== 'loading' && opened.kind !== 'refused' && <Views session={session} />}
-      {seen !== undefined && isDirectory && session.view.value === 'value' && (
+      {selected.kind === 'missing' && draft === undefined && (
+        <MissingKeyNotice key={path} session={session} path={path} />
+      )}
+      {selected.kind !== 'loading' && selected.kind !== 'refused' && <ViewTabs session={session} />}
+      {fetched !== undefined && isDirectory && session.view.value === 'value' && (
         <>
-          <Facts session={session} seen={seen} />
-          <Directory key={`directory ${path}`} session={session} />
+          <NodeMetadata session={session} fetched={fetched} />
+          <DirectoryTable key={`directory ${path}`} session={session} />
         </>
       )}
       {session.view.value === 'changes' && <Changes key={`changes ${path}`} session={session} path={path} />}
-      {session.view.value === 'value' && draft !== undefined && opened.kind !== 'loading' && (
-        <ValueEditor key={`draft ${path}`} session={session} path={path} draft={draft} seen={seen} />
+      {session.view.value === 'value' && draft !== undefined && selected.kind !== 'loading' && (
+        <ValueEditor key={`draft ${path}`} session={session} path={path} draft={draft} fetched={fetched} />
       )}
-      {session.view.value === 'value' && draft === undefined && seen !== undefined && !isDirectory && (
-        <Value key={`value ${path}`} session={session} node={seen.node} />
+      {session.view.value === 'value' && draft === undefined && fetched !== undefined && !isDirectory && (
+        <ValueViewer key={`value ${path}`} session={session} node={fetched.node} />
       )}
-      <Questions session={session} />
+      <ActionDialog session={session} />
     </article>
   )
 }
@@ -66,12 +68,12 @@ function Breadcrumbs({ path }: { readonly path: string }) {
         /
       </a>
       {names.map((name, at) => {
-        const above = names.slice(0, at + 1)
+        const prefix = names.slice(0, at + 1)
         const isLast = at === names.length - 1
         return (
-          <span key={pathOf(above)}>
+          <span key={pathOf(prefix)}>
             {at > 0 && <span class="quiet">/</span>}
-            <a href={hrefOf('keys', above)} aria-current={isLast ? 'page' : undefined}>
+            <a href={hrefOf('keys', prefix)} aria-current={isLast ? 'page' : undefined}>
               <bdi>{name}</bdi>
             </a>
           </span>
@@ -81,31 +83,35 @@ function Breadcrumbs({ path }: { readonly path: string }) {
   )
 }
 
-function Facts({ session, seen }: { readonly session: KeysSession; readonly seen: Seen }) {
-  const { dir, expiration, createdIndex, modifiedIndex } = seen.node
+function NodeMetadata({ session, fetched }: { readonly session: KeysSession; readonly fetched: FetchedNode }) {
+  const { dir, expiration, createdIndex, modifiedIndex } = fetched.node
   const count = dir === true ? session.children?.length : undefined
-  // Rendered again when the tree changes, which the count does with it.
+  // Subscribe to the tree's rows, because the count changes with them.
   session.rows.value
   return (
     <dl class="facts">
-      {count !== undefined && <Fact name="Contains">{plural(count, 'entry', 'entries')}</Fact>}
+      {count !== undefined && <MetadataItem name="Contains">{plural(count, 'entry', 'entries')}</MetadataItem>}
       {expiration !== undefined && (
         <>
-          <Fact name="Expires in">
-            <Countdown seen={seen} onLate={() => session.reload()} />
-          </Fact>
-          <Fact name="Expires at">
-            <time dateTime={expiration}>{moment(expiration)}</time>
-          </Fact>
+          <MetadataItem name="Expires in">
+            <Countdown fetched={fetched} onOverdue={() => session.reload()} />
+          </MetadataItem>
+          <MetadataItem name="Expires at">
+            <time dateTime={expiration}>{formatDateTime(expiration)}</time>
+          </MetadataItem>
         </>
       )}
-      {createdIndex !== undefined && <Fact name="Created at index">{createdIndex.toLocaleString('en')}</Fact>}
-      {modifiedIndex !== undefined && <Fact name="Modified at index">{modifiedIndex.toLocaleString('en')}</Fact>}
+      {createdIndex !== undefined && (
+        <MetadataItem name="Created at index">{createdIndex.toLocaleString('en')}</MetadataItem>
+      )}
+      {modifiedIndex !== undefined && (
+        <MetadataItem name="Modified at index">{modifiedIndex.toLocaleString('en')}</MetadataItem>
+      )}
     </dl>
   )
 }
 
-function Fact({ name, children }: { readonly name: string; readonly children: ComponentChildren }) {
+function MetadataItem({ name, children }: { readonly name: string; readonly children: ComponentChildren }) {
   return (
     <div>
       <dt>{name}</dt>
@@ -114,8 +120,8 @@ function Fact({ name, children }: { readonly name: string; readonly children: Co
   )
 }
 
-function Views({ session }: { readonly session: KeysSession }) {
-  const isDirectory = session.opened.value.kind === 'there' && session.opened.value.node.dir === true
+function ViewTabs({ session }: { readonly session: KeysSession }) {
+  const isDirectory = session.selected.value.kind === 'found' && session.selected.value.node.dir === true
   const views = [
     ['value', isDirectory ? 'Directory' : 'Value'],
     ['changes', 'Changes'],
@@ -139,12 +145,12 @@ function Views({ session }: { readonly session: KeysSession }) {
   )
 }
 
-function Missing({ session, path }: { readonly session: KeysSession; readonly path: string }) {
+function MissingKeyNotice({ session, path }: { readonly session: KeysSession; readonly path: string }) {
   return (
     <Notice kind="look">
       There is no such key. It may have been deleted or have expired.{' '}
       {mayWrite(path) && (
-        <button type="button" onClick={() => session.setDraft(path, { text: '', base: undefined })}>
+        <button type="button" onClick={() => session.setDraft(path, { text: '', baseIndex: undefined })}>
           Create it
         </button>
       )}

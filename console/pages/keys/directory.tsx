@@ -1,39 +1,39 @@
-/** The keys of the open directory with their values, as a table, a page at a time. */
+/** A paginated table of the selected directory's keys and their values. */
 import { useSignal } from '@preact/signals'
-import { whole } from '../../format.ts'
+import { formatInteger } from '../../format.ts'
 import { hrefOf } from '../../state.ts'
-import type { Entry } from './levels.ts'
 import { namesOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
+import type { TreeRow } from './tree-model.ts'
 
 /** Rows of one page of the table. */
 const ROWS_MAX = 100
 
-export function Directory({ session }: { readonly session: KeysSession }) {
-  const wanted = useSignal(0)
-  // Rendered again with the tree: both change by the same events.
+export function DirectoryTable({ session }: { readonly session: KeysSession }) {
+  const requestedPage = useSignal(0)
+  // Subscribe to the tree's rows, because the same events change the tree and this table.
   session.rows.value
   const children = session.children ?? []
   if (children.length === 0) return <p class="quiet">This directory is empty.</p>
-  const last = Math.ceil(children.length / ROWS_MAX) - 1
-  const page = Math.min(wanted.value, last)
+  const lastPage = Math.ceil(children.length / ROWS_MAX) - 1
+  const page = Math.min(requestedPage.value, lastPage)
   const from = page * ROWS_MAX
   const shown = children.slice(from, from + ROWS_MAX)
-  const turnTo = (next: number) => () => {
-    wanted.value = next
+  const goToPage = (next: number) => () => {
+    requestedPage.value = next
   }
   return (
     <>
-      {last > 0 && (
+      {lastPage > 0 && (
         <div class="bar">
-          <button type="button" disabled={page === 0} onClick={turnTo(page - 1)}>
+          <button type="button" disabled={page === 0} onClick={goToPage(page - 1)}>
             Previous
           </button>
-          <button type="button" disabled={page === last} onClick={turnTo(page + 1)}>
+          <button type="button" disabled={page === lastPage} onClick={goToPage(page + 1)}>
             Next
           </button>
           <span class="quiet" role="status">
-            {whole(from + 1)}–{whole(from + shown.length)} of {whole(children.length)}
+            {formatInteger(from + 1)}–{formatInteger(from + shown.length)} of {formatInteger(children.length)}
           </span>
         </div>
       )}
@@ -46,7 +46,7 @@ export function Directory({ session }: { readonly session: KeysSession }) {
         </thead>
         <tbody>
           {shown.map((entry) => (
-            <Row key={entry.key} entry={entry} />
+            <ChildRow key={entry.key} entry={entry} />
           ))}
         </tbody>
       </table>
@@ -54,7 +54,7 @@ export function Directory({ session }: { readonly session: KeysSession }) {
   )
 }
 
-function Row({ entry: { key, name, isDirectory, hasTtl, preview } }: { readonly entry: Entry }) {
+function ChildRow({ entry: { key, name, isDirectory, hasTtl, preview } }: { readonly entry: TreeRow }) {
   return (
     <tr>
       <th scope="row">

@@ -1,26 +1,24 @@
 /**
- * What a value is written in: plain text, JSON or YAML.
- *
- * Owns: guessing it, saying why a value does not parse, and indenting JSON without a change of its meaning.
+ * Detects a value's format (plain text, JSON or YAML), reports syntax errors, and indents JSON without changing its meaning.
  */
 
-export type Format = 'text' | 'json' | 'yaml'
+export type ValueFormat = 'text' | 'json' | 'yaml'
 
-/** Characters up to which a value is taken apart: beyond that a page would stand still. */
-const PARSED_MAX = 1_000_000
+/** Longer values are not parsed, because that would freeze the page. */
+const PARSED_CHARS_MAX = 1_000_000
 
-/** How JSON that is more than a word begins. Templates and INI files begin with brackets too, and go on otherwise. */
+/** Matches the start of a JSON object or array. Templates and INI files also start with a bracket, but continue differently. */
 const JSON_START = /^\s*(?:\{\s*["}]|\[\s*(?:["{[\]\d-]|true|false|null))/
 
-export function guessFormat(name: string, value: string): Format {
-  if (value.length > PARSED_MAX) return 'text'
+export function guessFormat(name: string, value: string): ValueFormat {
+  if (value.length > PARSED_CHARS_MAX) return 'text'
   if (/\.ya?ml$/i.test(name)) return 'yaml'
   return /\.json$/i.test(name) || JSON_START.test(value) ? 'json' : 'text'
 }
 
-/** Why a value is not what it is said to be; empty: it is, or is too long to tell. */
-export async function faultIn(value: string, format: Format): Promise<string> {
-  if (format === 'text' || value.length > PARSED_MAX) return ''
+/** Returns the syntax error in a value. Returns an empty string if the value is valid or too long to check. */
+export async function findSyntaxError(value: string, format: ValueFormat): Promise<string> {
+  if (format === 'text' || value.length > PARSED_CHARS_MAX) return ''
   if (format === 'json') {
     try {
       JSON.parse(value)
@@ -31,35 +29,35 @@ export async function faultIn(value: string, format: Format): Promise<string> {
   }
   const { parseAllDocuments } = await import('yaml')
   const documents = parseAllDocuments(value, { logLevel: 'silent' })
-  const fault = Array.isArray(documents) ? documents.flatMap(({ errors }) => errors)[0] : undefined
-  return fault === undefined ? '' : `This is not valid YAML: ${firstLine(fault)}`
+  const error = Array.isArray(documents) ? documents.flatMap(({ errors }) => errors)[0] : undefined
+  return error === undefined ? '' : `This is not valid YAML: ${firstLine(error)}`
 }
 
-/** Words of JSON: strings, brackets and separators, and what is left: numbers, `true`, `null`. */
-const JSON_WORD = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g
+/** Matches JSON tokens: strings, brackets, separators, and bare values such as numbers, `true` and `null`. */
+const JSON_TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g
 
-/** Indents valid JSON. Numbers, names and their order stay as they are written, which reading and writing it anew would not promise. */
+/** Indents valid JSON. Unlike parsing and serializing, this preserves numbers, property names and their order exactly. */
 export function indentJson(text: string): string {
   let out = ''
   let depth = 0
-  let before = ''
+  let previous = ''
   const newLine = (): string => `\n${'  '.repeat(depth)}`
-  for (const [word] of text.matchAll(JSON_WORD)) {
-    const isEmpty = before === '{' || before === '['
-    if (word === '}' || word === ']') {
+  for (const [token] of text.matchAll(JSON_TOKEN)) {
+    const isEmpty = previous === '{' || previous === '['
+    if (token === '}' || token === ']') {
       depth -= 1
-      out += isEmpty ? word : newLine() + word
+      out += isEmpty ? token : newLine() + token
     } else {
-      if (isEmpty || before === ',') out += newLine()
-      out += word === ':' ? ': ' : word
-      if (word === '{' || word === '[') depth += 1
+      if (isEmpty || previous === ',') out += newLine()
+      out += token === ':' ? ': ' : token
+      if (token === '{' || token === '[') depth += 1
     }
-    before = word
+    previous = token
   }
   return out
 }
 
-/** Whether a value holds what no text does: it came from bytes, and was changed on its way into JSON. */
+/** Whether a value contains control or replacement characters, which indicate binary data that was altered when it was encoded as JSON. */
 export function isBinary(value: string): boolean {
   return /[\0-\x08\x0e-\x1a\x1c-\x1f\ufffd]/.test(value)
 }

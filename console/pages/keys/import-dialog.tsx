@@ -1,12 +1,12 @@
-/** Reading keys from a file into the open directory. */
+/** The dialog that imports keys from a file into the selected directory. */
 
 import { useSignal } from '@preact/signals'
-import { failureOf, messageOf } from '../../api/messages.ts'
+import { describeError, describeWriteFailure } from '../../api/messages.ts'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
+import { type ImportItem, type ImportResult, importItems, PartialImportError, parseImport } from './import-export.ts'
 import type { KeysSession } from './session.ts'
 import { plural } from './subtree.ts'
-import { type Imported, importLines, type Line, PartlyImported, readFile } from './transfer.ts'
 
 export interface ImportProps {
   readonly session: KeysSession
@@ -15,19 +15,19 @@ export interface ImportProps {
 }
 
 export function ImportDialog({ session, directory, onClose }: ImportProps) {
-  const lines = useSignal<readonly Line[]>([])
+  const items = useSignal<readonly ImportItem[]>([])
   const problem = useSignal('')
-  const outcome = useSignal<Imported | undefined>(undefined)
+  const outcome = useSignal<ImportResult | undefined>(undefined)
   const isBusy = useSignal(false)
   const choose = async (file: File | undefined): Promise<void> => {
-    lines.value = []
+    items.value = []
     problem.value = ''
     if (file === undefined) return
     try {
-      lines.value = readFile(directory, await file.text())
-      if (lines.value.length === 0) problem.value = 'There is no key in this file. Choose another.'
+      items.value = parseImport(directory, await file.text())
+      if (items.value.length === 0) problem.value = 'There is no key in this file. Choose another.'
     } catch (error) {
-      problem.value = error instanceof SyntaxError ? `This file is not JSON: ${error.message}` : messageOf(error)
+      problem.value = error instanceof SyntaxError ? `This file is not JSON: ${error.message}` : describeError(error)
     }
   }
   const submit = async (event: SubmitEvent): Promise<void> => {
@@ -36,15 +36,15 @@ export function ImportDialog({ session, directory, onClose }: ImportProps) {
     isBusy.value = true
     problem.value = ''
     try {
-      outcome.value = await importLines(session.cluster, lines.value, replaces)
+      outcome.value = await importItems(session.cluster, items.value, replaces)
     } catch (error) {
-      const isPartial = error instanceof PartlyImported
-      problem.value = `${failureOf(isPartial ? error.cause : error, isPartial)} It is safe to import the same file again.`
+      const isPartial = error instanceof PartialImportError
+      problem.value = `${describeWriteFailure(isPartial ? error.cause : error, isPartial)} It is safe to import the same file again.`
     } finally {
       isBusy.value = false
     }
   }
-  if (outcome.value !== undefined) return <Outcome {...outcome.value} onClose={onClose} />
+  if (outcome.value !== undefined) return <ImportResultDialog {...outcome.value} onClose={onClose} />
   return (
     <Dialog title={`Import into ${directory}`} onClose={onClose}>
       <form onSubmit={submit}>
@@ -62,28 +62,29 @@ export function ImportDialog({ session, directory, onClose }: ImportProps) {
           Replace values that differ
         </label>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-        <DialogButtons disabled={lines.value.length === 0 || isBusy.value}>
-          {lines.value.length === 0 ? 'Import' : `Import ${plural(lines.value.length, 'key', 'keys')}`}
+        <DialogButtons disabled={items.value.length === 0 || isBusy.value}>
+          {items.value.length === 0 ? 'Import' : `Import ${plural(items.value.length, 'key', 'keys')}`}
         </DialogButtons>
       </form>
     </Dialog>
   )
 }
 
-function Outcome({ written, same, kept, onClose }: Imported & { readonly onClose: () => void }) {
+function ImportResultDialog({ written, unchanged, skipped, onClose }: ImportResult & { readonly onClose: () => void }) {
   return (
     <Dialog title="Imported" onClose={onClose}>
       <p>
         {plural(written, 'key was', 'keys were')} written.{' '}
-        {same > 0 && `${same.toLocaleString('en')} had that value already.`}
+        {unchanged > 0 && `${unchanged.toLocaleString('en')} had that value already.`}
       </p>
-      {kept.length > 0 && (
+      {skipped.length > 0 && (
         <>
           <p>
-            {plural(kept.length, 'key has a different value and was', 'keys have different values and were')} skipped:
+            {plural(skipped.length, 'key has a different value and was', 'keys have different values and were')}{' '}
+            skipped:
           </p>
           <ul class="kept">
-            {kept.slice(0, 20).map((key) => (
+            {skipped.slice(0, 20).map((key) => (
               <li key={key}>
                 <code>{key}</code>
               </li>

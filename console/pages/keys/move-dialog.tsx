@@ -1,47 +1,47 @@
-/** Where to move a key or a directory, and what came of it. */
+/** The dialog that moves a key or directory and shows the result. */
 import { useSignal } from '@preact/signals'
-import type { Node } from '../../api/keys.ts'
-import { failureOf } from '../../api/messages.ts'
+import type { KeyNode } from '../../api/keys.ts'
+import { describeWriteFailure } from '../../api/messages.ts'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
-import { type Moved, move } from './move.ts'
-import { faultOf, isBelow, namesOf, pathOf } from './paths.ts'
+import { type MoveResult, move } from './move.ts'
+import { isBelow, namesOf, pathOf, validatePath } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { plural } from './subtree.ts'
 
 export interface MoveProps {
   readonly session: KeysSession
-  readonly node: Node
+  readonly node: KeyNode
   readonly onClose: () => void
 }
 
 export function MoveDialog({ session, node, onClose }: MoveProps) {
   const problem = useSignal('')
-  const done = useSignal<number | undefined>(undefined)
-  const moved = useSignal<Moved | undefined>(undefined)
+  const progress = useSignal<number | undefined>(undefined)
+  const partialResult = useSignal<MoveResult | undefined>(undefined)
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     const to = pathOf(namesOf(String(new FormData(event.currentTarget as HTMLFormElement).get('to'))))
-    problem.value = to === node.key ? 'That is the current path. Type another one.' : (faultOf(to) ?? '')
+    problem.value = to === node.key ? 'That is the current path. Type another one.' : (validatePath(to) ?? '')
     if (isBelow(node.key, to)) problem.value = 'A directory cannot be moved into itself. Type another path.'
     if (problem.value !== '') return
-    done.value = 0
+    progress.value = 0
     try {
-      const outcome = await move(session.cluster, node, to, (part) => {
-        done.value = part
+      const outcome = await move(session.cluster, node, to, (fraction) => {
+        progress.value = fraction
       })
       location.hash = hrefOf('keys', namesOf(to))
-      if (outcome.kept.length === 0) onClose()
-      else moved.value = outcome
+      if (outcome.leftBehind.length === 0) onClose()
+      else partialResult.value = outcome
     } catch (error) {
-      const isPartial = (done.value ?? 0) > 0
-      problem.value = failureOf(error, isPartial)
+      const isPartial = (progress.value ?? 0) > 0
+      problem.value = describeWriteFailure(error, isPartial)
     } finally {
-      done.value = undefined
+      progress.value = undefined
     }
   }
-  const outcome = moved.value
+  const outcome = partialResult.value
   if (outcome !== undefined) {
     return (
       <Dialog title="Partly moved" onClose={onClose}>
@@ -50,7 +50,7 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
           empty, so they also remain at the old path:
         </p>
         <ul class="kept">
-          {outcome.kept.slice(0, 20).map((path) => (
+          {outcome.leftBehind.slice(0, 20).map((path) => (
             <li key={path}>
               <a href={hrefOf('keys', namesOf(path))} onClick={onClose}>
                 {path}
@@ -58,7 +58,7 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
             </li>
           ))}
         </ul>
-        {outcome.kept.length > 20 && <p>And {(outcome.kept.length - 20).toLocaleString('en')} more.</p>}
+        {outcome.leftBehind.length > 20 && <p>And {(outcome.leftBehind.length - 20).toLocaleString('en')} more.</p>}
         <div class="buttons">
           <button type="button" onClick={onClose}>
             Close
@@ -78,12 +78,12 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
           The move is one transaction. On etcd, or for a large or busy directory, keys are copied and then deleted.
         </p>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-        {done.value !== undefined && <progress value={done.value} aria-label="Moved so far" />}
+        {progress.value !== undefined && <progress value={progress.value} aria-label="Moved so far" />}
         <div class="buttons">
-          <button type="button" onClick={onClose} disabled={done.value !== undefined}>
+          <button type="button" onClick={onClose} disabled={progress.value !== undefined}>
             Cancel
           </button>
-          <button type="submit" class="main" disabled={done.value !== undefined}>
+          <button type="submit" class="main" disabled={progress.value !== undefined}>
             Move
           </button>
         </div>

@@ -1,52 +1,58 @@
 /**
- * Moving a key or a directory: as one transaction where that can be had.
+ * Moves a key or a directory, in one transaction if possible.
  *
- * Owns: that transaction, and for other servers the order that loses nothing: write all, look again, and only then delete what did not change meanwhile.
+ * Otherwise it uses an order that cannot lose data: copy everything, verify the copies, and then delete only the keys that have not changed
+ * in the meantime.
  */
-import { type Change, transact } from '../../api/changes.ts'
-import type { Cluster } from '../../api/http.ts'
-import { deleteKey, getKey, type Node, putKey } from '../../api/keys.ts'
-import { Code, codeOf } from '../../api/messages.ts'
+import { type TxnChange, transact } from '../../api/changes.ts'
+import type { ClusterTarget } from '../../api/http.ts'
+import { deleteKey, getKey, type KeyNode, putKey } from '../../api/keys.ts'
+import { codeOf, V2ErrorCode } from '../../api/messages.ts'
 import { inParallel } from './in-parallel.ts'
 import { filesOf, readSubtree } from './subtree.ts'
 import { deleteUnchanged } from './write.ts'
 
-/** Nodes that are moved at a time: each costs three requests of this page. */
-export const MOVED_MAX = 20_000
-/** A directory that has changed so often between reading and moving is moved in steps. */
+/** The maximum number of nodes in a move without a transaction. Each node costs three requests. */
+export const MOVED_NODES_MAX = 20_000
+/** If the source changes between the read and the transaction this many times, it is moved in steps instead. */
 const ATTEMPTS_MAX = 3
 
-export interface Moved {
+export interface MoveResult {
   readonly count: number
-  /** Old paths that are still there, since somebody changed them while they were moved. */
-  readonly kept: readonly string[]
+  /** Old paths that still exist, because they were changed during the move. */
+  readonly leftBehind: readonly string[]
 }
 
-/** @param onProgress Told the part that is done, from 0 to 1. @throws ApiError when the target exists, before anything was written. */
+/**
+ * @param onProgress Receives the completed fraction, from 0 to 1. @throws HttpApiError if the target exists. Nothing has been written then.
+ */
 export async function move(
-  cluster: Cluster,
-  from: Node,
+  cluster: ClusterTarget,
+  from: KeyNode,
   to: string,
   onProgress: (done: number) => void,
-): Promise<Moved> {
+): Promise<MoveResult> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    const count = await moveAtOnce(cluster, from.key, to).catch((error: unknown) => {
-      if (codeOf(error) === Code.compareFailed) return 'changed'
-      if (codeOf(error) === Code.notEmpty) return undefined
+    const count = await moveInTransaction(cluster, from.key, to).catch((error: unknown) => {
+      if (codeOf(error) === V2ErrorCode.compareFailed) return 'changed'
+      if (codeOf(error) === V2ErrorCode.notEmpty) return undefined
       throw error
     })
-    if (typeof count === 'number') return { count, kept: [] }
+    if (typeof count === 'number') return { count, leftBehind: [] }
     if (count === undefined) break
   }
   return moveInSteps(cluster, from, to, onProgress)
 }
 
-/** @returns how many nodes it moved; undefined: it cannot be one transaction. @throws ApiError 108 where hidden keys are in the way. */
-async function moveAtOnce(cluster: Cluster, from: string, to: string): Promise<number | undefined> {
+/**
+ * @returns The number of nodes moved, or undefined if a transaction is not possible. @throws HttpApiError 108 if a source directory
+ * contains hidden keys that were not listed.
+ */
+async function moveInTransaction(cluster: ClusterTarget, from: string, to: string): Promise<number | undefined> {
   const { node, index } = await getKey(cluster, `${from}/`)
   const { nodes, hasHidden } = node.dir === true ? await readSubtree(cluster, from) : { nodes: [], hasHidden: false }
   const all = [node, ...nodes]
-  const sets = all.map(({ key, dir, value, ttl }): Change => {
+  const sets = all.map(({ key, dir, value, ttl }): TxnChange => {
     const content = dir === true ? { dir } : { value: value ?? '' }
     return {
       action: 'set',
@@ -56,8 +62,8 @@ async function moveAtOnce(cluster: Cluster, from: string, to: string): Promise<n
       prevExist: false,
     }
   })
-  // Keys that this user cannot list must not go unseen.
-  const deletes: readonly Change[] = hasHidden
+  // Delete recursively only if hidden keys were listed. Otherwise keys that this user cannot see would be lost.
+  const deletes: readonly TxnChange[] = hasHidden
     ? [{ action: 'delete', key: from, recursive: true }]
     : all.toReversed().map(({ key, dir }) => ({ action: 'delete', key, dir: dir === true }))
   const condition =
@@ -66,18 +72,18 @@ async function moveAtOnce(cluster: Cluster, from: string, to: string): Promise<n
 }
 
 async function moveInSteps(
-  cluster: Cluster,
-  from: Node,
+  cluster: ClusterTarget,
+  from: KeyNode,
   to: string,
   onProgress: (done: number) => void,
-): Promise<Moved> {
+): Promise<MoveResult> {
   const nodes = from.dir === true ? (await readSubtree(cluster, from.key)).nodes : []
-  if (nodes.length > MOVED_MAX) {
-    const most = MOVED_MAX.toLocaleString('en')
-    throw new Error(`The console moves at most ${most} keys at a time. Move the subdirectories one by one.`)
+  if (nodes.length > MOVED_NODES_MAX) {
+    const limit = MOVED_NODES_MAX.toLocaleString('en')
+    throw new Error(`The console moves at most ${limit} keys at a time. Move the subdirectories one by one.`)
   }
   const newKey = (key: string): string => to + key.slice(from.key.length)
-  // The one that was looked at may be old; what is written is what is there.
+  // The node passed in may be stale, so read the current value.
   const top = from.dir === true ? from : (await getKey(cluster, from.key)).node
   const all = [top, ...nodes]
   const files = filesOf(all)
@@ -95,40 +101,40 @@ async function moveInSteps(
     await putKey(cluster, newKey(file.key), { value: file.value ?? '', prevExist: 'false', ...ttlOf(file) })
     step()
   })
-  const kept: string[] = []
+  const leftBehind: string[] = []
   await inParallel(files, async (file) => {
-    // With its index as the condition, this is the look and the deletion in one.
-    const isThere = await isCopied(cluster, newKey(file.key), file.value ?? '')
-    if (!isThere || !(await deleteUnchanged(cluster, file))) kept.push(file.key)
+    // The delete is conditional on the key's index, so a key that has changed is kept.
+    const hasCopy = await isCopied(cluster, newKey(file.key), file.value ?? '')
+    if (!hasCopy || !(await deleteUnchanged(cluster, file))) leftBehind.push(file.key)
     step()
   })
   for (const { key } of directories.toReversed()) {
-    // What came meanwhile, or is hidden from this user, keeps its directory.
-    if (!(await deleteEmpty(cluster, key))) kept.push(key)
+    // A directory is kept if it contains keys that were added meanwhile or are hidden from this user.
+    if (!(await deleteEmpty(cluster, key))) leftBehind.push(key)
   }
-  return { count: all.length, kept: kept.toSorted() }
+  return { count: all.length, leftBehind: leftBehind.toSorted() }
 }
 
-function ttlOf({ ttl }: Node): { readonly ttl?: string } {
+function ttlOf({ ttl }: KeyNode): { readonly ttl?: string } {
   return ttl === undefined ? {} : { ttl: `${Math.max(1, ttl)}` }
 }
 
-async function isCopied(cluster: Cluster, key: string, value: string): Promise<boolean> {
+async function isCopied(cluster: ClusterTarget, key: string, value: string): Promise<boolean> {
   try {
     return (await getKey(cluster, key)).node.value === value
   } catch (error) {
-    if (codeOf(error) === Code.notFound) return false
+    if (codeOf(error) === V2ErrorCode.notFound) return false
     throw error
   }
 }
 
-async function deleteEmpty(cluster: Cluster, key: string): Promise<boolean> {
+async function deleteEmpty(cluster: ClusterTarget, key: string): Promise<boolean> {
   try {
     await deleteKey(cluster, key, { dir: 'true' })
     return true
   } catch (error) {
-    if (codeOf(error) === Code.notEmpty) return false
-    if (codeOf(error) === Code.notFound) return true
+    if (codeOf(error) === V2ErrorCode.notEmpty) return false
+    if (codeOf(error) === V2ErrorCode.notFound) return true
     throw error
   }
 }

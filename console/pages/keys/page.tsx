@@ -1,49 +1,48 @@
 /**
- * The key space: the tree on the left, the open key on the right. The address names the open key.
- *
- * Leaves to others: what is known of the store (session.ts).
+ * The Keys page, with the tree on the left and the selected key on the right. The URL names the selected key, and session.ts holds the
+ * page's data.
  */
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import { BUILT_IN_ROLES } from '../../../src/api.ts'
-import { hasRole, mayWriteBelow, readablePaths } from '../../me.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { Readable } from '../../parts/readable.tsx'
-import { useWatch } from '../../parts/stale.tsx'
-import { wantsSearch } from '../../shortcuts.ts'
-import { cluster, hrefOf, logins, rest, user } from '../../state.ts'
-import { Detail } from './detail.tsx'
+import { ReadablePaths } from '../../parts/readable-paths.tsx'
+import { useWatchStatus } from '../../parts/stale.tsx'
+import { hasRole, mayWriteBelow, readablePaths } from '../../permissions.ts'
+import { shouldFocusSearch } from '../../shortcuts.ts'
+import { cluster, hrefOf, loginVersion, routeSegments, user } from '../../state.ts'
+import { KeyDetail } from './detail.tsx'
 import { namesOf, parentOf, pathOf } from './paths.ts'
 import { Search } from './search.tsx'
 import { KeysSession } from './session.ts'
 import { Tree } from './tree.tsx'
 
 export function KeysPage() {
-  // Another user may see other keys: everything is asked anew.
-  return <Keys key={logins.value} />
+  // Remount on each login, because another user may see different keys.
+  return <KeyBrowser key={loginVersion.value} />
 }
 
-function Keys() {
+function KeyBrowser() {
   const session = useMemo(() => new KeysSession(cluster.value), [])
-  useEffect(() => () => session.end(), [])
-  const path = pathOf(rest.value.filter((name) => name !== ''))
-  // Not a frame later: until then, the buttons would act on the key that was open before.
+  useEffect(() => () => session.close(), [])
+  const path = pathOf(routeSegments.value.filter((name) => name !== ''))
+  // Use a layout effect. If this ran a frame later, the buttons would briefly act on the previously selected key.
   useLayoutEffect(() => {
-    session.show(path).catch(console.error)
+    session.select(path).catch(console.error)
   }, [path])
-  useWatch(session.isConnected)
+  useWatchStatus(session.isConnected)
   const field = useRef<HTMLInputElement>(null)
   useLayoutEffect(() => {
-    if (wantsSearch.peek()) field.current?.focus()
-    wantsSearch.value = false
+    if (shouldFocusSearch.peek()) field.current?.focus()
+    shouldFocusSearch.value = false
   }, [])
-  const words = useSignal('')
-  const opened = session.opened.value
-  const directory = opened.kind === 'there' && opened.node.dir !== true ? parentOf(opened.path) : opened.path
-  /** Where the search under way began: opening what it found does not begin another. */
-  const searched = useSignal<string | undefined>(undefined)
-  const isEmpty = session.rows.value.length === 1 && path === '/' && opened.kind === 'there'
+  const query = useSignal('')
+  const selected = session.selected.value
+  const directory = selected.kind === 'found' && selected.node.dir !== true ? parentOf(selected.path) : selected.path
+  /** The directory in which the current search started. Opening a result does not start a new search. */
+  const searchRoot = useSignal<string | undefined>(undefined)
+  const isEmpty = session.rows.value.length === 1 && path === '/' && selected.kind === 'found'
   return (
     <>
       <h1 class="offscreen">Keys</h1>
@@ -55,8 +54,8 @@ function Keys() {
               class="bar"
               onSubmit={(event) => {
                 event.preventDefault()
-                if (words.value.startsWith('/')) location.hash = hrefOf('keys', namesOf(words.value))
-                else searched.value = words.value === '' ? undefined : directory
+                if (query.value.startsWith('/')) location.hash = hrefOf('keys', namesOf(query.value))
+                else searchRoot.value = query.value === '' ? undefined : directory
               }}
             >
               <input
@@ -65,20 +64,20 @@ function Keys() {
                 aria-label="Search, or open a path"
                 placeholder="Search, or type a /path"
                 spellcheck={false}
-                value={words.value}
+                value={query.value}
                 onInput={({ currentTarget }) => {
-                  words.value = currentTarget.value
-                  if (words.value === '') searched.value = undefined
+                  query.value = currentTarget.value
+                  if (query.value === '') searchRoot.value = undefined
                 }}
               />
               <button type="submit">Go</button>
             </form>
           </search>
-          <Readable page="keys" paths={readablePaths.value} />
-          {searched.value !== undefined && !words.value.startsWith('/') ? (
-            <Search session={session} directory={searched.value} words={words.value} />
+          <ReadablePaths page="keys" paths={readablePaths.value} />
+          {searchRoot.value !== undefined && !query.value.startsWith('/') ? (
+            <Search session={session} directory={searchRoot.value} query={query.value} />
           ) : session.isRefused.value ? (
-            <Refused />
+            <NoAccessNotice />
           ) : (
             <Tree session={session} />
           )}
@@ -94,15 +93,15 @@ function Keys() {
           )}
         </section>
         <div class="open">
-          {isEmpty && <Empty />}
-          <Detail session={session} />
+          {isEmpty && <EmptyStoreNotice />}
+          <KeyDetail session={session} />
         </div>
       </div>
     </>
   )
 }
 
-function Refused() {
+function NoAccessNotice() {
   if (user.value !== undefined && readablePaths.value.length > 0) return null
   return (
     <Notice kind="look">
@@ -113,7 +112,7 @@ function Refused() {
   )
 }
 
-function Empty() {
+function EmptyStoreNotice() {
   const address = new URL(cluster.value.base, location.origin).href
   return (
     <Notice kind="good">

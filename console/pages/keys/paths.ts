@@ -1,6 +1,6 @@
-/** Paths of keys, as people write them: taken apart, put together, and what is wrong with one. */
+/** Helpers to split, join and validate key paths. */
 
-/** As many bytes as a member takes (`keyBytesMax`). */
+/** The longest path that a member accepts (`keyBytesMax`). */
 const PATH_BYTES_MAX = 4096
 
 export function namesOf(path: string): readonly string[] {
@@ -11,7 +11,7 @@ export function pathOf(names: readonly string[]): string {
   return `/${names.join('/')}`
 }
 
-/** The last name; of the root its slash. */
+/** The last segment of a path, or `/` for the root. */
 export function nameOf(path: string): string {
   return path === '/' ? path : path.slice(path.lastIndexOf('/') + 1)
 }
@@ -24,18 +24,18 @@ export function childOf(directory: string, name: string): string {
   return directory === '/' ? `/${name}` : `${directory}/${name}`
 }
 
-/** By whole names, and not the directory itself. */
+/** Whether a path is strictly below a directory, comparing whole segments. */
 export function isBelow(directory: string, path: string): boolean {
   return path !== directory && path.startsWith(directory === '/' ? directory : `${directory}/`)
 }
 
-/** Listings and watches from above leave out what is below a name that begins with `_`. */
+/** Whether a path has a segment that begins with `_`. Listings and watches of a parent directory omit such keys. */
 export function isHidden(path: string): boolean {
   return path.includes('/_')
 }
 
-/** Why no key can have this path, with what to do; undefined: one can. */
-export function faultOf(path: string): string | undefined {
+/** Returns a message for the user if the path is invalid, or undefined if it is valid. */
+export function validatePath(path: string): string | undefined {
   const names = namesOf(path)
   if (names.length === 0) return 'Type a name.'
   if (names.some((name) => name === '.' || name === '..')) return 'Names cannot be “.” or “..”. Choose others.'

@@ -1,24 +1,27 @@
-/** Deleting: a key only as the user saw it; a directory after its name was typed. */
+/**
+ * The delete dialogs. A key is deleted only if it has not changed since it was shown. A directory is deleted only after the user has typed
+ * its name.
+ */
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { deleteKey, type Node } from '../../api/keys.ts'
-import { failureOf, messageOf } from '../../api/messages.ts'
+import { deleteKey, type KeyNode } from '../../api/keys.ts'
+import { describeError, describeWriteFailure } from '../../api/messages.ts'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
 import { nameOf, namesOf, parentOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
-import { countText, differences, readSubtree, type Subtree } from './subtree.ts'
+import { changedKeys, describeCounts, readSubtree, type SubtreeListing } from './subtree.ts'
 import { deleteUnchanged, findKey } from './write.ts'
 
-/** Characters of a new value that the question shows. */
-const EXCERPT = 1000
+/** How much of a changed value the dialog shows. */
+const EXCERPT_CHARS = 1000
 
 export interface RemoveProps {
   readonly session: KeysSession
-  readonly node: Node
+  readonly node: KeyNode
   readonly onClose: () => void
 }
 
@@ -28,21 +31,21 @@ export function RemoveDialog(props: RemoveProps) {
 
 function RemoveKey({ session, node, onClose }: RemoveProps) {
   const problem = useSignal('')
-  /** As the user saw it last. */
-  const seen = useSignal(node)
+  /** The version of the key that was last shown to the user. */
+  const shownNode = useSignal(node)
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     try {
-      const isDone = await deleteUnchanged(session.cluster, seen.value)
-      const now = isDone ? undefined : await findKey(session.cluster, node.key)
-      if (now === undefined) {
-        leave(node.key, onClose)
+      const isDeleted = await deleteUnchanged(session.cluster, shownNode.value)
+      const current = isDeleted ? undefined : await findKey(session.cluster, node.key)
+      if (current === undefined) {
+        goToParent(node.key, onClose)
         return
       }
-      seen.value = now
+      shownNode.value = current
       problem.value = 'Nothing was deleted: somebody changed this key first. Look at its new value, then decide again.'
     } catch (error) {
-      problem.value = failureOf(error)
+      problem.value = describeWriteFailure(error)
     }
   }
   return (
@@ -52,8 +55,8 @@ function RemoveKey({ session, node, onClose }: RemoveProps) {
         {problem.value !== '' && (
           <>
             <Notice kind="bad">{problem.value}</Notice>
-            <Masked path={seen.value.key} values={[seen.value.value]}>
-              <pre class="difference">{seen.value.value?.slice(0, EXCERPT)}</pre>
+            <Masked path={shownNode.value.key} values={[shownNode.value.value]}>
+              <pre class="difference">{shownNode.value.value?.slice(0, EXCERPT_CHARS)}</pre>
             </Masked>
           </>
         )}
@@ -64,41 +67,41 @@ function RemoveKey({ session, node, onClose }: RemoveProps) {
 }
 
 function RemoveDirectory({ session, node, onClose }: RemoveProps) {
-  const subtree = useSignal<Subtree | undefined>(undefined)
+  const subtree = useSignal<SubtreeListing | undefined>(undefined)
   const problem = useSignal('')
   const typed = useSignal('')
   useEffect(() => {
-    const end = new AbortController()
-    readSubtree(session.cluster, node.key, end.signal).then(
+    const abortController = new AbortController()
+    readSubtree(session.cluster, node.key, abortController.signal).then(
       (read) => {
         subtree.value = read
       },
       (error: unknown) => {
-        if (!end.signal.aborted) problem.value = messageOf(error)
+        if (!abortController.signal.aborted) problem.value = describeError(error)
       },
     )
-    return () => end.abort()
+    return () => abortController.abort()
   }, [])
   const name = nameOf(node.key)
-  // A field takes no line feeds, and a name may have some.
-  const isTyped = typed.value === name.replace(/[\r\n]/g, '')
+  // An input field cannot contain line breaks, but a name can.
+  const isConfirmed = typed.value === name.replace(/[\r\n]/g, '')
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     const before = subtree.value
     if (before === undefined) return
     try {
-      // The API has no condition for a directory, so this looks again right before.
-      const now = await readSubtree(session.cluster, node.key)
-      const changed = differences(before.nodes, now.nodes)
-      subtree.value = now
+      // The API has no conditional delete for a directory, so read it again immediately before deleting.
+      const current = await readSubtree(session.cluster, node.key)
+      const changed = changedKeys(before.nodes, current.nodes)
+      subtree.value = current
       if (changed.length > 0) {
         problem.value = `Nothing was deleted: ${changed[0]} changed meanwhile. Look at the new count, then decide again.`
         return
       }
       await deleteKey(session.cluster, node.key, { recursive: 'true', dir: 'true' })
-      leave(node.key, onClose)
+      goToParent(node.key, onClose)
     } catch (error) {
-      problem.value = failureOf(error)
+      problem.value = describeWriteFailure(error)
     }
   }
   return (
@@ -106,7 +109,9 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
       <form onSubmit={submit}>
         <code class="path">{node.key}</code>
         <p>
-          {subtree.value === undefined ? 'Counting its keys…' : `${countText(subtree.value.nodes)} will be deleted.`}
+          {subtree.value === undefined
+            ? 'Counting its keys…'
+            : `${describeCounts(subtree.value.nodes)} will be deleted.`}
           {subtree.value?.hasHidden === false && ' Its hidden keys are deleted too; only root can count them.'}
         </p>
         <label>
@@ -122,7 +127,7 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
           />
         </label>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-        <DialogButtons class="danger" disabled={!isTyped || subtree.value === undefined}>
+        <DialogButtons class="danger" disabled={!isConfirmed || subtree.value === undefined}>
           Delete
         </DialogButtons>
       </form>
@@ -130,7 +135,7 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
   )
 }
 
-function leave(path: string, onClose: () => void): void {
+function goToParent(path: string, onClose: () => void): void {
   location.hash = hrefOf('keys', namesOf(parentOf(path)))
   onClose()
 }

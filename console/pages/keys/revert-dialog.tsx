@@ -1,41 +1,41 @@
-/** Shows what taking a change back would do, and does it. */
+/** The dialog that previews a revert and applies it. */
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { isShapeKey } from '../../../src/document/shape.ts'
-import { type Planned, planRevert, revert } from '../../api/changes.ts'
-import { ApiError, type Cluster } from '../../api/http.ts'
-import { Code, failureOf } from '../../api/messages.ts'
+import { type PlannedChange, planRevert, revert } from '../../api/changes.ts'
+import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
+import { describeWriteFailure, V2ErrorCode } from '../../api/messages.ts'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
-import { Difference } from './differences.tsx'
+import { ValueDiff } from './diff.tsx'
 import { plural } from './subtree.ts'
 
 const SHOWN_MAX = 20
 
 export interface RevertProps {
-  readonly cluster: Cluster
+  readonly cluster: ClusterTarget
   readonly index: number
   readonly onClose: () => void
 }
 
 export function RevertDialog({ cluster, index, onClose }: RevertProps) {
-  const plan = useSignal<readonly Planned[] | undefined>(undefined)
+  const plan = useSignal<readonly PlannedChange[] | undefined>(undefined)
   const problem = useSignal('')
   const isBusy = useSignal(false)
   const fail = (error: unknown): void => {
     isBusy.value = false
-    const isConflict = error instanceof ApiError && error.code === Code.compareFailed
-    problem.value = isConflict ? `Nothing was written: ${error.subject}.` : failureOf(error)
+    const isConflict = error instanceof HttpApiError && error.code === V2ErrorCode.compareFailed
+    problem.value = isConflict ? `Nothing was written: ${error.subject}.` : describeWriteFailure(error)
   }
   useEffect(() => {
     planRevert(cluster, index).then((changes) => {
-      const ofKeys = changes.filter(({ key }) => !isShapeKey(key))
-      plan.value = ofKeys.length > 0 ? ofKeys : changes
+      const visibleChanges = changes.filter(({ key }) => !isShapeKey(key))
+      plan.value = visibleChanges.length > 0 ? visibleChanges : changes
     }, fail)
   }, [index])
-  const act = (): void => {
+  const confirm = (): void => {
     isBusy.value = true
     revert(cluster, index).then(onClose, fail)
   }
@@ -50,7 +50,7 @@ export function RevertDialog({ cluster, index, onClose }: RevertProps) {
             {action === 'delete' ? 'is deleted' : prevValue === undefined ? 'is recreated' : 'gets its previous value'}
             {dir !== true && (
               <Masked path={key} values={[prevValue, value]}>
-                <Difference before={prevValue ?? ''} now={value ?? ''} />
+                <ValueDiff before={prevValue ?? ''} after={value ?? ''} />
               </Masked>
             )}
           </li>
@@ -58,7 +58,7 @@ export function RevertDialog({ cluster, index, onClose }: RevertProps) {
       </ul>
       {changes.length > SHOWN_MAX && <p>And {(changes.length - SHOWN_MAX).toLocaleString('en')} more.</p>}
       {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-      <DialogButtons type="button" onClick={act} disabled={changes.length === 0 || isBusy.value}>
+      <DialogButtons type="button" onClick={confirm} disabled={changes.length === 0 || isBusy.value}>
         Revert
       </DialogButtons>
     </Dialog>

@@ -1,82 +1,80 @@
 /**
- * Searching below a directory, by path and by value.
- *
- * Owns: the listing that is searched, which is held as long as the search is open; how many finds are shown.
+ * Searches the paths and values below a directory. The directory is listed once, and the listing is kept while the search is open.
  */
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
-import type { Node } from '../../api/keys.ts'
-import { messageOf } from '../../api/messages.ts'
+import type { KeyNode } from '../../api/keys.ts'
+import { describeError } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { Rows } from '../../parts/rows.tsx'
+import { VirtualList } from '../../parts/virtual-list.tsx'
 import { looksSecret, MASK } from '../../secrets.ts'
 import { hrefOf } from '../../state.ts'
 import { namesOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { plural, readSubtree } from './subtree.ts'
 
-/** Finds that are listed. Who has more needs other words. */
-const FOUND_MAX = 10_000
-/** Characters of a value around what was found. */
-const AROUND = 30
+/** The maximum number of matches shown. Beyond this, the user needs a narrower query. */
+const MATCHES_MAX = 10_000
+/** Characters of context around a match in a value. */
+const CONTEXT_CHARS = 30
 
-interface Find {
-  readonly node: Node
-  /** Where in the path below the directory; negative: not there, but in the value. */
-  readonly inName: number
-  readonly inValue: number
+interface SearchMatch {
+  readonly node: KeyNode
+  /** The offset of the match in the path relative to the directory. Negative if only the value matches. */
+  readonly pathOffset: number
+  readonly valueOffset: number
 }
 
 export interface SearchProps {
   readonly session: KeysSession
   readonly directory: string
-  readonly words: string
+  readonly query: string
 }
 
-export function Search({ session, directory, words }: SearchProps) {
-  const nodes = useSignal<readonly Node[] | undefined>(undefined)
+export function Search({ session, directory, query }: SearchProps) {
+  const nodes = useSignal<readonly KeyNode[] | undefined>(undefined)
   const problem = useSignal('')
   useEffect(() => {
-    const end = new AbortController()
+    const abortController = new AbortController()
     nodes.value = undefined
     problem.value = ''
-    readSubtree(session.cluster, directory, end.signal).then(
+    readSubtree(session.cluster, directory, abortController.signal).then(
       (subtree) => {
         nodes.value = subtree.nodes
       },
       (error: unknown) => {
-        if (!end.signal.aborted) problem.value = messageOf(error)
+        if (!abortController.signal.aborted) problem.value = describeError(error)
       },
     )
-    return () => end.abort()
+    return () => abortController.abort()
   }, [directory])
   const all = nodes.value
-  const found = useMemo(() => (all === undefined ? [] : findIn(all, words, directory)), [all, words])
+  const matches = useMemo(() => (all === undefined ? [] : findMatches(all, query, directory)), [all, query])
   if (problem.value !== '') return <Notice kind="bad">{problem.value}</Notice>
   if (all === undefined) return <p class="quiet">Reading the keys below {directory}…</p>
   const start = directory === '/' ? 1 : directory.length + 1
   return (
     <>
       <p class="quiet" role="status">
-        {found.length === 0
+        {matches.length === 0
           ? `No path or value below ${directory} matches.`
-          : `${found.length >= FOUND_MAX ? 'The first ' : ''}${plural(found.length, 'match', 'matches')} below ${directory}`}
+          : `${matches.length >= MATCHES_MAX ? 'The first ' : ''}${plural(matches.length, 'match', 'matches')} below ${directory}`}
       </p>
-      {found.length > 0 && (
-        <Rows
-          count={found.length}
+      {matches.length > 0 && (
+        <VirtualList
+          count={matches.length}
           height={46}
           label="Found"
           row={(row) => {
-            const find = found[row]
-            if (find === undefined) return null
-            const { node, inName, inValue } = find
+            const match = matches[row]
+            if (match === undefined) return null
+            const { node, pathOffset, valueOffset } = match
             return (
               <li key={node.key} class="found">
                 <a href={hrefOf('keys', namesOf(node.key))}>
                   <bdi>
-                    <Marked text={node.key.slice(start)} at={inName} length={words.length} />
+                    <Highlighted text={node.key.slice(start)} at={pathOffset} length={query.length} />
                   </bdi>
                 </a>
                 <span class="quiet">
@@ -85,7 +83,7 @@ export function Search({ session, directory, words }: SearchProps) {
                   ) : looksSecret(node.key, node.value) ? (
                     MASK
                   ) : (
-                    <Excerpt value={node.value ?? ''} at={inValue} length={words.length} />
+                    <Excerpt value={node.value ?? ''} at={valueOffset} length={query.length} />
                   )}
                 </span>
               </li>
@@ -97,36 +95,40 @@ export function Search({ session, directory, words }: SearchProps) {
   )
 }
 
-function findIn(nodes: readonly Node[], words: string, directory: string): readonly Find[] {
-  const pattern = new RegExp(words.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'), 'iu')
+function findMatches(nodes: readonly KeyNode[], query: string, directory: string): readonly SearchMatch[] {
+  const pattern = new RegExp(query.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'), 'iu')
   const start = directory === '/' ? 1 : directory.length + 1
-  const found: Find[] = []
+  const matches: SearchMatch[] = []
   for (const node of nodes) {
-    const inName = node.key.slice(start).search(pattern)
-    const inValue = node.value?.search(pattern) ?? -1
-    if (inName >= 0 || inValue >= 0) found.push({ node, inName, inValue })
-    if (found.length === FOUND_MAX) break
+    const pathOffset = node.key.slice(start).search(pattern)
+    const valueOffset = node.value?.search(pattern) ?? -1
+    if (pathOffset >= 0 || valueOffset >= 0) matches.push({ node, pathOffset, valueOffset })
+    if (matches.length === MATCHES_MAX) break
   }
-  return found
+  return matches
 }
 
-interface Place {
+interface MatchRange {
   readonly at: number
   readonly length: number
 }
 
-/** What is around the find in a value, or its beginning. */
-function Excerpt({ value, at, length }: Place & { readonly value: string }) {
-  const from = Math.max(0, at - AROUND)
+/** Shows the part of a value around the match, or its beginning if the value does not match. */
+function Excerpt({ value, at, length }: MatchRange & { readonly value: string }) {
+  const from = Math.max(0, at - CONTEXT_CHARS)
   return (
     <>
       {from > 0 && '…'}
-      <Marked text={value.slice(from, from + 4 * AROUND + length)} at={at < 0 ? at : at - from} length={length} />
+      <Highlighted
+        text={value.slice(from, from + 4 * CONTEXT_CHARS + length)}
+        at={at < 0 ? at : at - from}
+        length={length}
+      />
     </>
   )
 }
 
-function Marked({ text, at, length }: Place & { readonly text: string }) {
+function Highlighted({ text, at, length }: MatchRange & { readonly text: string }) {
   if (at < 0) return <>{text}</>
   return (
     <>

@@ -1,93 +1,96 @@
 /**
- * What the page knows of the store: the open part of the tree and the open key, followed by one watch.
+ * The state of the Keys page: the expanded part of the tree and the selected key, kept up to date by one watch.
  *
- * Owns: in which order listings and events are taken, so that none is lost; where the tree begins for users who may not see all.
- * Leaves to others: the levels themselves (levels.ts), what is shown of them.
+ * The session orders listings and events so that no change is lost. It also chooses the top of the tree for users who may not read
+ * everything. The tree's data structure is in tree-model.ts.
  */
 import { batch, type Signal, signal } from '@preact/signals'
-import { ApiError, type Cluster } from '../../api/http.ts'
-import { follow, getKey, type KeyEvent, type Node } from '../../api/keys.ts'
-import { Code, codeOf, isRefusal, messageOf } from '../../api/messages.ts'
-import { type Entry, isRemoval, Levels } from './levels.ts'
+import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
+import { followKeys, getKey, type KeyEvent, type KeyNode } from '../../api/keys.ts'
+import { codeOf, describeError, isPermissionDenied, V2ErrorCode } from '../../api/messages.ts'
 import { isBelow, isHidden, nameOf, namesOf, pathOf } from './paths.ts'
 import { readExport } from './subtree.ts'
+import { isRemoval, TreeModel, type TreeRow } from './tree-model.ts'
 
-/** The key or directory that the address names. */
-export type Opened =
+/** The key or directory that the URL selects, and its loading state. */
+export type SelectedKey =
   | { readonly kind: 'loading' | 'missing'; readonly path: string }
-  /** `seenMs` (of `performance.now`) is when its TTL was what the node says. */
-  | { readonly kind: 'there'; readonly path: string; readonly node: Node; readonly seenMs: number }
+  /** `fetchedMs` is the `performance.now` time from which the node's `ttl` counts. */
+  | { readonly kind: 'found'; readonly path: string; readonly node: KeyNode; readonly fetchedMs: number }
   | { readonly kind: 'refused' | 'failed'; readonly path: string; readonly message: string }
 
-/** A value that somebody is writing. It stays when other keys are looked at meanwhile. */
-export interface Draft {
+/** An unsaved value that the user is editing. It is kept while the user views other keys. */
+export interface ValueDraft {
   readonly text: string
-  /** The `modifiedIndex` of what it is to replace; undefined: there was no such key. */
-  readonly base: number | undefined
+  /** The `modifiedIndex` of the value that the draft replaces, or undefined if the key did not exist. */
+  readonly baseIndex: number | undefined
 }
 
-/** What the user is asked in front of the page, about a node as it was then. */
-export interface Question {
+/** The open dialog, and the node as it was when the dialog was opened. */
+export interface DialogRequest {
   readonly kind: 'create' | 'move' | 'remove' | 'import'
-  readonly node: Node
+  readonly node: KeyNode
 }
 
-/** Events kept while a listing is on its way. Of more the oldest go: a listing that takes so long is newer than they are. */
-const MEANWHILE_MAX = 100_000
+/**
+ * The maximum number of events buffered while a listing is in flight. The oldest are dropped first, since a listing that takes this long
+ * already includes them.
+ */
+const BUFFERED_EVENTS_MAX = 100_000
 
-/** By cluster. They outlive the page, so that nobody loses a text who looks at another one. */
-const DRAFTS = new Map<string, Signal<ReadonlyMap<string, Draft>>>()
+/** Drafts by cluster. They outlive this page, so that the user's text is not lost on navigation to another page. */
+const DRAFTS = new Map<string, Signal<ReadonlyMap<string, ValueDraft>>>()
 
 export class KeysSession {
-  readonly cluster: Cluster
-  readonly rows = signal<readonly Entry[]>([])
-  readonly opened = signal<Opened>({ kind: 'loading', path: '/' })
+  readonly cluster: ClusterTarget
+  readonly rows = signal<readonly TreeRow[]>([])
+  readonly selected = signal<SelectedKey>({ kind: 'loading', path: '/' })
   /** Directories that are being listed. */
   readonly loading = signal<ReadonlySet<string>>(new Set())
-  /** What the user should know about the tree as a whole; empty: nothing. */
+  /** An error message about the tree as a whole, or an empty string. */
   readonly problem = signal('')
-  /** Whether the user may list nothing on the way to the open key. */
+  /** Whether the user may not list any directory on the path to the selected key. */
   readonly isRefused = signal(false)
   readonly isConnected = signal(true)
   readonly showsHidden = signal(false)
-  /** What is shown of the open key. */
+  /** The tab that is shown for the selected key. */
   readonly view = signal<'value' | 'changes'>('value')
-  readonly question = signal<Question | undefined>(undefined)
+  readonly dialog = signal<DialogRequest | undefined>(undefined)
   /** By path. */
-  readonly drafts: Signal<ReadonlyMap<string, Draft>>
-  readonly #end = new AbortController()
-  /** Ends the watch of the tree, to begin it elsewhere. */
-  #watching = new AbortController()
-  /** Ends the watch of an open key that the other does not see. */
-  #aside = new AbortController()
+  readonly drafts: Signal<ReadonlyMap<string, ValueDraft>>
+  readonly #shutdown = new AbortController()
+  /** Aborts the watch of the tree, so that it can be restarted at another directory. */
+  #treeWatch = new AbortController()
+  /** Aborts the separate watch of a selected hidden key, which the tree's watch does not cover. */
+  #hiddenKeyWatch = new AbortController()
   readonly #listeners = new Set<(event: KeyEvent) => void>()
-  /** Of the last event that said what became of the open key: an answer that is older says less. */
-  #toldIndex = 0
-  #levels = new Levels('/')
-  /** The open directory alone: it stays listed when it is folded in the tree. */
-  #listed = new Levels('/')
+  /** The index of the last event applied to the selected key. Read results older than this are ignored. */
+  #selectedEventIndex = 0
+  #tree = new TreeModel('/')
+  /** The listing of the selected directory. It is kept even when that directory is collapsed in the tree. */
+  #selectedListing = new TreeModel('/')
   #started: Promise<void> | undefined
-  #meanwhile: KeyEvent[] = []
-  #isDrawing = false
+  #bufferedEvents: KeyEvent[] = []
+  #isUpdateScheduled = false
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: ClusterTarget) {
     this.cluster = cluster
     this.drafts = DRAFTS.get(cluster.base) ?? signal(new Map())
     DRAFTS.set(cluster.base, this.drafts)
   }
 
-  end(): void {
-    for (const one of [this.#end, this.#watching, this.#aside]) one.abort()
+  close(): void {
+    for (const item of [this.#shutdown, this.#treeWatch, this.#hiddenKeyWatch]) item.abort()
   }
 
-  /** Calls back at each event that the tree hears of. @returns how to stop that. */
+  /** Calls `onEvent` for each event that the session receives. @returns A function that unsubscribes. */
   listen(onEvent: (event: KeyEvent) => void): () => void {
     this.#listeners.add(onEvent)
     return () => this.#listeners.delete(onEvent)
   }
 
-  /** @param draft undefined: it was saved, or given up. */
-  setDraft(path: string, draft: Draft | undefined): void {
+  /** @param draft Undefined removes the draft, after it was saved or discarded. */
+  setDraft(path: string, draft: ValueDraft | undefined): void {
     const drafts = new Map(this.drafts.value)
     if (draft === undefined) drafts.delete(path)
     else drafts.set(path, draft)
@@ -95,67 +98,67 @@ export class KeysSession {
   }
 
   isOpen(path: string): boolean {
-    return this.#levels.isOpen(path)
+    return this.#tree.isOpen(path)
   }
 
   countOf(path: string): number | undefined {
-    return this.#levels.childrenOf(path)?.length
+    return this.#tree.childrenOf(path)?.length
   }
 
-  /** Of the open directory. They change when `rows` does. */
-  get children(): readonly Entry[] | undefined {
-    return this.#listed.childrenOf(this.opened.value.path)
+  /** The children of the selected directory. They change whenever `rows` does. */
+  get children(): readonly TreeRow[] | undefined {
+    return this.#selectedListing.childrenOf(this.selected.value.path)
   }
 
-  placeOf(entry: Entry): number {
-    return this.#levels.placeOf(entry)
+  siblingIndexOf(entry: TreeRow): number {
+    return this.#tree.siblingIndexOf(entry)
   }
 
-  /** Opens a key or a directory, and the directories on the way to it. */
-  async show(path: string): Promise<void> {
-    if (this.opened.value.path !== path) this.view.value = 'value'
-    this.opened.value = { kind: 'loading', path }
-    this.#toldIndex = 0
-    this.#listed = new Levels(path)
+  /** Selects a key or a directory, and expands its ancestors. */
+  async select(path: string): Promise<void> {
+    if (this.selected.value.path !== path) this.view.value = 'value'
+    this.selected.value = { kind: 'loading', path }
+    this.#selectedEventIndex = 0
+    this.#selectedListing = new TreeModel(path)
     if (this.#isOutside(path)) this.#started = undefined
     this.#started ??= this.#start(path)
     await this.#started
-    if (this.opened.value.path !== path) return
-    this.#followAside(path)
+    if (this.selected.value.path !== path) return
+    this.#followHiddenKey(path)
     const names = namesOf(path)
-    const above = names.map((_, at) => pathOf(names.slice(0, at))).filter((one) => !this.#isOutside(one))
-    for (const directory of above) if (!this.isOpen(directory)) await this.#list(directory).catch(() => {})
+    const ancestors = names.map((_, at) => pathOf(names.slice(0, at))).filter((item) => !this.#isOutside(item))
+    for (const directory of ancestors) if (!this.isOpen(directory)) await this.#list(directory).catch(() => {})
     await this.reload(path)
   }
 
-  /** Reads the open key again, unless another was opened meanwhile. */
-  async reload(path = this.opened.value.path): Promise<void> {
-    let next: Opened
+  /** Reads the selected key again. The result is ignored if another key was selected meanwhile. */
+  async reload(path = this.selected.value.path): Promise<void> {
+    let next: SelectedKey
     let index = Number.POSITIVE_INFINITY
     try {
-      const answer = await this.#list(path)
-      index = answer.index
-      next = { kind: 'there', path, node: answer.node, seenMs: performance.now() }
+      const result = await this.#list(path)
+      index = result.index
+      next = { kind: 'found', path, node: result.node, fetchedMs: performance.now() }
     } catch (error) {
-      next = openedAfter(path, error)
-      if (next.kind === 'missing' && error instanceof ApiError) index = error.index
+      next = selectionFromError(path, error)
+      if (next.kind === 'missing' && error instanceof HttpApiError) index = error.index
     }
-    const isWanted = this.opened.value.path === path && !this.#end.signal.aborted
-    if (isWanted && index >= this.#toldIndex) this.opened.value = next
+    const isCurrent = this.selected.value.path === path && !this.#shutdown.signal.aborted
+    if (isCurrent && index >= this.#selectedEventIndex) this.selected.value = next
   }
 
-  /** Opens or closes a directory in the tree, and leaves what is shown beside it. */
+  /** Expands or collapses a directory in the tree without changing the selection. */
   async toggle(path: string): Promise<void> {
     if (this.isOpen(path)) {
-      this.#levels.close(path)
-      this.#draw()
+      this.#tree.close(path)
+      this.#scheduleRowsUpdate()
       return
     }
     try {
       await this.#list(path)
       this.problem.value = ''
     } catch (error) {
-      this.problem.value = `${path} could not be listed: ${messageOf(error)}`
+      this.problem.value = `${path} could not be listed: ${describeError(error)}`
     }
   }
 
@@ -163,171 +166,177 @@ export class KeysSession {
     this.showsHidden.value = shows
     this.problem.value = ''
     try {
-      for (const directory of new Set([...this.#levels.open, ...this.#listed.open])) await this.#list(directory)
+      for (const directory of new Set([...this.#tree.open, ...this.#selectedListing.open])) await this.#list(directory)
     } catch (error) {
       this.showsHidden.value = false
-      this.problem.value = isRefusal(error) ? 'Only root may list hidden keys. Log in as root.' : messageOf(error)
+      this.problem.value = isPermissionDenied(error)
+        ? 'Only root may list hidden keys. Log in as root.'
+        : describeError(error)
     }
   }
 
-  /** Finds where the tree begins: at the root, or at the first directory on the way to the open key that the user may list. */
+  /** Finds the top of the tree, which is the root or else the first directory on the path to the selected key that the user may list. */
   async #start(path: string): Promise<void> {
-    this.#watching.abort()
-    this.#watching = new AbortController()
+    this.#treeWatch.abort()
+    this.#treeWatch = new AbortController()
     this.isRefused.value = false
     const names = namesOf(path)
     for (let depth = 0; depth <= names.length; depth += 1) {
       const top = pathOf(names.slice(0, depth))
-      this.#levels = new Levels(top)
+      this.#tree = new TreeModel(top)
       try {
-        const index = await this.#listFirst(top)
+        const index = await this.#listTop(top)
         this.#follow(top, index)
         this.problem.value = ''
         return
       } catch (error) {
-        if (!isRefusal(error)) {
-          this.problem.value = messageOf(error)
-          // The next try begins anew.
+        if (!isPermissionDenied(error)) {
+          this.problem.value = describeError(error)
+          // Let the next selection try again.
           this.#started = undefined
           return
         }
       }
     }
-    this.#levels = new Levels('/')
+    this.#tree = new TreeModel('/')
     this.isRefused.value = true
     this.#started = undefined
   }
 
-  async #listFirst(top: string): Promise<number> {
-    const { node, index } = await read(this.cluster, top, this.#end.signal)
-    // Who may see one key and nothing else has no tree.
-    if (node.dir !== true) throw new ApiError(403, `${top} is no directory.`)
-    this.#levels.set(top, node.nodes ?? [], index)
-    this.#draw()
+  async #listTop(top: string): Promise<number> {
+    const { node, index } = await readKey(this.cluster, top, this.#shutdown.signal)
+    // A user who may read only a single key gets no tree.
+    if (node.dir !== true) throw new HttpApiError(403, `${top} is no directory.`)
+    this.#tree.set(top, node.nodes ?? [], index)
+    this.#scheduleRowsUpdate()
     return index
   }
 
   #follow(top: string, index: number): void {
-    follow(this.cluster, top === '/' ? top : `${top}/`, {
+    followKeys(this.cluster, top === '/' ? top : `${top}/`, {
       from: index + 1,
-      signal: this.#watching.signal,
-      onEvent: (event) => this.#take(event),
+      signal: this.#treeWatch.signal,
+      onEvent: (event) => this.#handleEvent(event),
       onGap: () => {
-        for (const directory of this.#levels.open) this.#list(directory).catch(() => this.#levels.close(directory))
+        for (const directory of this.#tree.open) this.#list(directory).catch(() => this.#tree.close(directory))
         this.reload().catch(() => {})
       },
-      onConnection: (isThere) => {
-        this.isConnected.value = isThere
+      onConnection: (isConnected) => {
+        this.isConnected.value = isConnected
       },
     }).catch(() => {
       this.problem.value = 'This page may be out of date: your user may not watch these keys. Reload it to see changes.'
     })
   }
 
-  /** A watch from above does not see what is hidden; one that begins there does. */
-  #followAside(path: string): void {
-    this.#aside.abort()
-    this.#aside = new AbortController()
-    const { signal } = this.#aside
-    if (!isHidden(path) || this.#end.signal.aborted) return
-    follow(this.cluster, path, { signal, onEvent: (event) => this.#take(event) }).catch(() => {})
+  /** A watch on a parent directory omits hidden keys, so a selected hidden key needs its own watch. */
+  #followHiddenKey(path: string): void {
+    this.#hiddenKeyWatch.abort()
+    this.#hiddenKeyWatch = new AbortController()
+    const { signal } = this.#hiddenKeyWatch
+    if (!isHidden(path) || this.#shutdown.signal.aborted) return
+    followKeys(this.cluster, path, { signal, onEvent: (event) => this.#handleEvent(event) }).catch(() => {})
   }
 
-  #take(event: KeyEvent): void {
+  #handleEvent(event: KeyEvent): void {
     if (this.loading.value.size > 0) {
-      this.#meanwhile.push(event)
-      if (this.#meanwhile.length > MEANWHILE_MAX) this.#meanwhile.shift()
+      this.#bufferedEvents.push(event)
+      if (this.#bufferedEvents.length > BUFFERED_EVENTS_MAX) this.#bufferedEvents.shift()
     }
-    this.#levels.apply(event)
-    this.#listed.apply(event)
-    this.#draw()
-    this.#takeOpened(event)
+    this.#tree.apply(event)
+    this.#selectedListing.apply(event)
+    this.#scheduleRowsUpdate()
+    this.#applyToSelected(event)
     for (const listener of this.#listeners) listener(event)
   }
 
-  #takeOpened(event: KeyEvent): void {
-    const { path, kind } = this.opened.value
+  #applyToSelected(event: KeyEvent): void {
+    const { path, kind } = this.selected.value
     const { key, modifiedIndex } = event.node
-    const isItself = key === path
+    const isSelectedKey = key === path
     if (isRemoval(event)) {
-      if (!isItself && !isBelow(key, path)) return
-      this.#toldIndex = modifiedIndex
-      this.opened.value = { kind: 'missing', path }
-    } else if (isItself && event.node.dir === true) this.reload(path).catch(console.error)
-    else if (isItself) {
-      const before = this.opened.value
-      if (before.kind === 'there' && before.node.modifiedIndex >= modifiedIndex) return
-      this.#toldIndex = modifiedIndex
-      this.opened.value = { kind: 'there', path, node: event.node, seenMs: performance.now() }
+      if (!isSelectedKey && !isBelow(key, path)) return
+      this.#selectedEventIndex = modifiedIndex
+      this.selected.value = { kind: 'missing', path }
+    } else if (isSelectedKey && event.node.dir === true) this.reload(path).catch(console.error)
+    else if (isSelectedKey) {
+      const before = this.selected.value
+      if (before.kind === 'found' && before.node.modifiedIndex >= modifiedIndex) return
+      this.#selectedEventIndex = modifiedIndex
+      this.selected.value = { kind: 'found', path, node: event.node, fetchedMs: performance.now() }
     } else if (kind === 'missing' && isBelow(path, key)) this.reload(path).catch(console.error)
   }
 
-  /** Reads a key; a directory is opened in the tree by that. */
-  async #list(path: string): Promise<{ readonly node: Node; readonly index: number }> {
+  /** Reads a key. If it is a directory, it is also expanded in the tree. */
+  async #list(path: string): Promise<{ readonly node: KeyNode; readonly index: number }> {
     this.loading.value = new Set([...this.loading.value, path])
     try {
-      const { node, index } = await read(this.cluster, path, this.#end.signal)
+      const { node, index } = await readKey(this.cluster, path, this.#shutdown.signal)
       if (node.dir !== true) return { node, index }
       const { nodes = [], ...directory } = node
       const hidden = this.showsHidden.value ? await this.#hiddenIn(path) : []
       if (!this.#isOutside(path)) {
-        this.#levels.set(path, [...nodes, ...hidden], index)
-        for (const event of this.#meanwhile) this.#levels.apply(event)
+        this.#tree.set(path, [...nodes, ...hidden], index)
+        for (const event of this.#bufferedEvents) this.#tree.apply(event)
       }
-      if (path === this.opened.value.path) {
-        this.#listed = new Levels(path)
-        this.#listed.set(path, [...nodes, ...hidden], index)
-        for (const event of this.#meanwhile) this.#listed.apply(event)
+      if (path === this.selected.value.path) {
+        this.#selectedListing = new TreeModel(path)
+        this.#selectedListing.set(path, [...nodes, ...hidden], index)
+        for (const event of this.#bufferedEvents) this.#selectedListing.apply(event)
       }
       return { node: directory, index }
     } finally {
-      const left = new Set(this.loading.value)
-      left.delete(path)
+      const stillLoading = new Set(this.loading.value)
+      stillLoading.delete(path)
       batch(() => {
-        this.loading.value = left
-        this.#draw()
+        this.loading.value = stillLoading
+        this.#scheduleRowsUpdate()
       })
-      if (left.size === 0) this.#meanwhile = []
+      if (stillLoading.size === 0) this.#bufferedEvents = []
     }
   }
 
-  async #hiddenIn(path: string): Promise<readonly Node[]> {
-    const { nodes = [] } = await readExport(this.cluster, path, { signal: this.#end.signal })
+  async #hiddenIn(path: string): Promise<readonly KeyNode[]> {
+    const { nodes = [] } = await readExport(this.cluster, path, { signal: this.#shutdown.signal })
     return nodes.filter(({ key }) => nameOf(key).startsWith('_'))
   }
 
-  /** Whether a path is above the top of the tree, or beside it. */
+  /** Whether a path is outside the subtree that the tree shows. */
   #isOutside(path: string): boolean {
-    const { top } = this.#levels
+    const { top } = this.#tree
     return path !== top && !isBelow(top, path)
   }
 
-  /** Shows the rows as they are by then, once a frame however many events come. */
-  #draw(): void {
-    if (this.#isDrawing) return
-    this.#isDrawing = true
+  /** Updates `rows` at most once per frame, however many events arrive. */
+  #scheduleRowsUpdate(): void {
+    if (this.#isUpdateScheduled) return
+    this.#isUpdateScheduled = true
     requestAnimationFrame(() => {
-      this.#isDrawing = false
-      this.rows.value = this.#levels.rows()
+      this.#isUpdateScheduled = false
+      this.rows.value = this.#tree.rows()
     })
   }
 }
 
-/** Some users may read `/a/` and not `/a`, since patterns are compared with what was asked. */
-async function read(
-  cluster: Cluster,
+/**
+ * Reads a key, and retries with a trailing slash if permission is denied. Some users may read `/a/` but not `/a`, because patterns are
+ * matched against the path as requested.
+ */
+async function readKey(
+  cluster: ClusterTarget,
   path: string,
   signal: AbortSignal,
-): Promise<{ readonly node: Node; readonly index: number }> {
+): Promise<{ readonly node: KeyNode; readonly index: number }> {
   try {
     return await getKey(cluster, path, {}, signal)
   } catch (error) {
-    if (!isRefusal(error) || path === '/') throw error
+    if (!isPermissionDenied(error) || path === '/') throw error
     return await getKey(cluster, `${path}/`, {}, signal)
   }
 }
 
-function openedAfter(path: string, error: unknown): Opened {
-  if (codeOf(error) === Code.notFound || codeOf(error) === Code.notADirectory) return { kind: 'missing', path }
-  return { kind: isRefusal(error) ? 'refused' : 'failed', path, message: messageOf(error) }
+function selectionFromError(path: string, error: unknown): SelectedKey {
+  if (codeOf(error) === V2ErrorCode.notFound || codeOf(error) === V2ErrorCode.notADirectory)
+    return { kind: 'missing', path }
+  return { kind: isPermissionDenied(error) ? 'refused' : 'failed', path, message: describeError(error) }
 }

@@ -1,57 +1,63 @@
 /**
- * Everything below a directory at once: for searching, counting, moving and exporting.
- *
- * Owns: the bound of what a page takes at a time, and how hidden keys are found. Leaves to others: what is done with it.
+ * Reads everything below a directory at once, for searching, counting, moving and exporting. It limits the size of the listing, and
+ * includes hidden keys where possible.
  */
 
 import { parentOf } from '../../../src/document/node.ts'
 import { decodeShape, hiddenPaths, shapeKey } from '../../../src/document/shape.ts'
-import { ApiError, type Ask, type Cluster, loginOf, open } from '../../api/http.ts'
-import { keyPath, type Node } from '../../api/keys.ts'
+import { type ApiRequestOptions, type ClusterTarget, fetchApi, HttpApiError, loginOf } from '../../api/http.ts'
+import { type KeyNode, keyPath } from '../../api/keys.ts'
 import { inParallel } from './in-parallel.ts'
 import { isHidden } from './paths.ts'
 
-/** Directories that are asked for a shape. Further shapes stay hidden. */
+/**
+ * The maximum number of directories that are checked for a shape key (the hidden metadata of `muster apply`). Further shape keys are not
+ * found.
+ */
 const SHAPES_MAX = 200
-/** Characters of a listing that a page reads. Of more it takes nothing and says so. */
+/** The maximum length of a listing in characters. A longer listing fails with an error. */
 const LISTING_LENGTH_MAX = 64 * 1024 * 1024
 
-/** A directory with all that is below it, each before its children, as one list. */
-export interface Subtree {
-  readonly nodes: readonly Node[]
-  /** Whether hidden keys are in it. Only root may list them, and only a muster can. */
+/** All nodes below a directory as a flat list, with each directory before its children. */
+export interface SubtreeListing {
+  readonly nodes: readonly KeyNode[]
+  /** Whether the list includes all hidden keys. That requires the root or backup role, and a muster server. */
   readonly hasHidden: boolean
 }
 
-/** @throws ApiError, also when there is too much. */
-export async function readSubtree(cluster: Cluster, path: string, signal?: AbortSignal): Promise<Subtree> {
+/** @throws HttpApiError if the request fails or the listing is too large. */
+export async function readSubtree(cluster: ClusterTarget, path: string, signal?: AbortSignal): Promise<SubtreeListing> {
   try {
-    // Whoever is not logged in is not asked to: the keys that guests may see will do.
+    // Do not prompt a guest to log in. The keys that guests may read are enough.
     const login = loginOf(cluster) ?? ''
-    return { nodes: flat(await readExport(cluster, path, { signal, login })), hasHidden: true }
+    return { nodes: flatten(await readExport(cluster, path, { signal, login })), hasHidden: true }
   } catch (error) {
-    if (!(error instanceof ApiError) || ![401, 403, 404, 503].includes(error.status) || error.code !== 0) throw error
+    if (!(error instanceof HttpApiError) || ![401, 403, 404, 503].includes(error.status) || error.code !== 0)
+      throw error
   }
-  // With the slash, since the rights of most users are for what is below a directory.
-  const response = await open(cluster, keyPath(path === '/' ? path : `${path}/`, { recursive: 'true' }), { signal })
-  const nodes = flat(await readNode(response, path))
+  // Add a trailing slash, because most users have permissions only for the paths below a directory.
+  const response = await fetchApi(cluster, keyPath(path === '/' ? path : `${path}/`, { recursive: 'true' }), { signal })
+  const nodes = flatten(await readNode(response, path))
   const directories = [path, ...nodes.filter(({ dir }) => dir === true).map(({ key }) => key)].slice(0, SHAPES_MAX)
-  return { nodes: [...nodes, ...(await documentKeys(cluster, directories, signal))], hasHidden: false }
+  return { nodes: [...nodes, ...(await readDocumentKeys(cluster, directories, signal))], hasHidden: false }
 }
 
-/** The hidden keys that `muster apply` has written there. Anybody can find those, and a move has to take them along. */
-async function documentKeys(
-  cluster: Cluster,
+/**
+ * Reads the hidden keys that `muster apply` has written in these directories. They can be found without a special role, and a move must
+ * include them.
+ */
+async function readDocumentKeys(
+  cluster: ClusterTarget,
   directories: readonly string[],
   signal?: AbortSignal,
-): Promise<readonly Node[]> {
-  const found: Node[] = []
+): Promise<readonly KeyNode[]> {
+  const found: KeyNode[] = []
   const read = async (key: string): Promise<void> => {
     try {
-      const node = await readNode(await open(cluster, keyPath(key, { recursive: 'true' }), { signal }), key)
-      found.push(node, ...flat(node))
+      const node = await readNode(await fetchApi(cluster, keyPath(key, { recursive: 'true' }), { signal }), key)
+      found.push(node, ...flatten(node))
     } catch (error) {
-      if (!(error instanceof ApiError) || ![400, 404].includes(error.status)) throw error
+      if (!(error instanceof HttpApiError) || ![400, 404].includes(error.status)) throw error
     }
   }
   await inParallel(directories.map(shapeKey), read)
@@ -62,28 +68,32 @@ async function documentKeys(
   await inParallel([...new Set(named)], read)
   return found.sort((a, b) => (a.key < b.key ? -1 : 1))
 }
-/** A directory with everything below it, as only root may see it. */
-export async function readExport(cluster: Cluster, path: string, ask: Ask = {}): Promise<Node> {
-  return readNode(await open(cluster, `muster/v1/export?${new URLSearchParams({ path })}`, ask), path)
+/** Reads a directory recursively, including hidden keys. Requires the root or backup role. */
+export async function readExport(
+  cluster: ClusterTarget,
+  path: string,
+  options: ApiRequestOptions = {},
+): Promise<KeyNode> {
+  return readNode(await fetchApi(cluster, `muster/v1/export?${new URLSearchParams({ path })}`, options), path)
 }
 
-/** The nodes that differ between what was seen and what is there now: changed, come or gone. */
-export function differences(before: readonly Node[], now: readonly Node[]): readonly string[] {
+/** Returns the keys that were changed, added or removed between two listings. */
+export function changedKeys(before: readonly KeyNode[], current: readonly KeyNode[]): readonly string[] {
   const indexes = new Map(before.map(({ key, modifiedIndex }) => [key, modifiedIndex]))
   const changed: string[] = []
-  for (const { key, modifiedIndex } of now) {
+  for (const { key, modifiedIndex } of current) {
     if (indexes.get(key) !== modifiedIndex) changed.push(key)
     indexes.delete(key)
   }
   return [...changed, ...indexes.keys()]
 }
 
-export function filesOf(nodes: readonly Node[]): readonly Node[] {
+export function filesOf(nodes: readonly KeyNode[]): readonly KeyNode[] {
   return nodes.filter(({ dir }) => dir !== true)
 }
 
-/** `3 keys and 1 directory`, hidden ones named. */
-export function countText(nodes: readonly Node[]): string {
+/** Formats counts such as `3 keys and 1 directory`, followed by the number of hidden nodes if there are any. */
+export function describeCounts(nodes: readonly KeyNode[]): string {
   const files = filesOf(nodes)
   const hidden = nodes.filter(({ key }) => isHidden(key)).length
   const directories = nodes.length - files.length
@@ -95,10 +105,10 @@ export function plural(count: number, one: string, many: string): string {
   return `${count.toLocaleString('en')} ${count === 1 ? one : many}`
 }
 
-/** What is below the directory, without itself. */
-function flat(directory: Node): readonly Node[] {
-  const nodes: Node[] = []
-  const add = ({ nodes: children, ...node }: Node): void => {
+/** Lists all descendants of a directory, without the directory itself. */
+function flatten(directory: KeyNode): readonly KeyNode[] {
+  const nodes: KeyNode[] = []
+  const add = ({ nodes: children, ...node }: KeyNode): void => {
     nodes.push(node)
     for (const child of children ?? []) add(child)
   }
@@ -106,7 +116,7 @@ function flat(directory: Node): readonly Node[] {
   return nodes
 }
 
-async function readNode(response: Response, path: string): Promise<Node> {
+async function readNode(response: Response, path: string): Promise<KeyNode> {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
   const parts: string[] = []
   let length = 0
@@ -118,8 +128,11 @@ async function readNode(response: Response, path: string): Promise<Node> {
     if (length <= LISTING_LENGTH_MAX) continue
     await reader.cancel()
     const size = LISTING_LENGTH_MAX / 1024 / 1024
-    throw new ApiError(0, `There are more than ${size} MB below ${path}. Open a directory further down and try there.`)
+    throw new HttpApiError(
+      0,
+      `There are more than ${size} MB below ${path}. Open a directory further down and try there.`,
+    )
   }
-  const { node } = JSON.parse(parts.join('')) as { readonly node: Node }
+  const { node } = JSON.parse(parts.join('')) as { readonly node: KeyNode }
   return { ...node, key: node.key ?? '/' }
 }

@@ -1,52 +1,52 @@
-/** The tree on the page: rows, the mouse and the keyboard. */
+/** Renders the key tree and handles mouse and keyboard navigation. */
 import { useSignal } from '@preact/signals'
 import { useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
-import { Rows } from '../../parts/rows.tsx'
+import { VirtualList } from '../../parts/virtual-list.tsx'
 import { hrefOf } from '../../state.ts'
-import type { Entry } from './levels.ts'
 import { isHidden, namesOf, parentOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
+import type { TreeRow } from './tree-model.ts'
 
-/** Pixels; `keys.css` says the same. */
+/** In pixels. Must match `keys.css`. */
 const ROW_HEIGHT = 30
-/** Rows that PageUp and PageDown pass over. */
+/** The number of rows that PageUp and PageDown move. */
 const PAGE_ROWS = 15
-/** Milliseconds within which typed letters belong to one name. */
-const TYPING_MS = 800
+/** Letters typed within this time of each other form one type-ahead search. */
+const TYPE_AHEAD_MS = 800
 
 export function Tree({ session }: { readonly session: KeysSession }) {
   const rows = session.rows.value
-  const opened = session.opened.value.path
-  /** The row that the keys are about, by its path: its place changes. */
-  const active = useSignal(opened)
+  const selectedPath = session.selected.value.path
+  /** The row with the keyboard focus. It is stored as a path, because its index can change. */
+  const active = useSignal(selectedPath)
   const id = useId()
   const typed = useRef({ text: '', atMs: 0 })
   useLayoutEffect(() => {
-    active.value = opened
-  }, [opened])
+    active.value = selectedPath
+  }, [selectedPath])
   const found = rows.findIndex(({ key }) => key === active.value)
   const at = Math.max(found, 0)
-  // Rows that come and go above it do not take the user back to it.
-  const shown = useMemo(() => at, [active.value, found >= 0])
+  // Scroll only when the active row changes, not when rows above it are added or removed.
+  const scrollTarget = useMemo(() => at, [active.value, found >= 0])
   const goTo = (next: number): void => {
     active.value = rows[Math.min(Math.max(next, 0), rows.length - 1)]?.key ?? active.value
   }
-  const open = (entry: Entry): void => {
-    if (entry.key === opened && entry.isDirectory) session.toggle(entry.key).catch(console.error)
+  const open = (entry: TreeRow): void => {
+    if (entry.key === selectedPath && entry.isDirectory) session.toggle(entry.key).catch(console.error)
     else location.hash = hrefOf('keys', namesOf(entry.key))
   }
-  const jump = (letter: string): void => {
+  const typeAhead = (letter: string): void => {
     const nowMs = performance.now()
-    const isNew = nowMs - typed.current.atMs > TYPING_MS
+    const isNew = nowMs - typed.current.atMs > TYPE_AHEAD_MS
     const text = (isNew ? letter : typed.current.text + letter).toLowerCase()
     typed.current = { text, atMs: nowMs }
     const from = isNew ? at + 1 : at
-    const matches = ({ name }: Entry): boolean => name.toLowerCase().startsWith(text)
+    const matches = ({ name }: TreeRow): boolean => name.toLowerCase().startsWith(text)
     const next = rows.findIndex((entry, row) => row >= from && matches(entry))
-    const place = next < 0 ? rows.findIndex(matches) : next
-    if (place >= 0) goTo(place)
+    const target = next < 0 ? rows.findIndex(matches) : next
+    if (target >= 0) goTo(target)
   }
-  const press = (event: KeyboardEvent): void => {
+  const handleKeyDown = (event: KeyboardEvent): void => {
     const entry = rows[at]
     if (entry === undefined || event.ctrlKey || event.metaKey || event.altKey) return
     const isOpen = session.isOpen(entry.key)
@@ -64,18 +64,18 @@ export function Tree({ session }: { readonly session: KeysSession }) {
     } else if (event.key === 'ArrowLeft') {
       if (isOpen && entry.depth > 0) session.toggle(entry.key).catch(console.error)
       else if (entry.depth > 0) active.value = parentOf(entry.key)
-    } else if (event.key.length === 1) jump(event.key)
+    } else if (event.key.length === 1) typeAhead(event.key)
     else return
     event.preventDefault()
   }
   return (
-    <Rows
+    <VirtualList
       count={rows.length}
       height={ROW_HEIGHT}
       label="Keys"
       role="tree"
-      shown={shown}
-      onKeyDown={press}
+      scrollToRow={scrollTarget}
+      onKeyDown={handleKeyDown}
       activeId={`${id}${at}`}
       row={(row) => {
         const entry = rows[row]
@@ -91,11 +91,11 @@ export function Tree({ session }: { readonly session: KeysSession }) {
             tabIndex={-1}
             aria-level={entry.depth + 1}
             aria-setsize={entry.depth === 0 ? 1 : count}
-            aria-posinset={entry.depth === 0 ? 1 : session.placeOf(entry) + 1}
-            aria-selected={entry.key === opened}
+            aria-posinset={entry.depth === 0 ? 1 : session.siblingIndexOf(entry) + 1}
+            aria-selected={entry.key === selectedPath}
             aria-expanded={entry.isDirectory ? isOpen : undefined}
             aria-busy={session.loading.value.has(entry.key)}
-            // The depth is bounded, so that a name deep down has room too.
+            // The indentation is capped, so that deeply nested names still fit.
             style={{ paddingLeft: `${6 + Math.min(entry.depth, 12) * 16}px` }}
           >
             {entry.isDirectory ? (
@@ -136,7 +136,7 @@ export function Tree({ session }: { readonly session: KeysSession }) {
   )
 }
 
-/** The tree keeps the focus when something in it is clicked: a row with the focus would take it away when it is scrolled out of sight. */
+/** Keeps the focus on the tree when a row is clicked. A focused row would lose the focus when it scrolls out of view and is unmounted. */
 function keepFocus(clicked: HTMLElement): void {
   clicked.closest<HTMLElement>('[role="tree"]')?.focus({ preventScroll: true })
 }

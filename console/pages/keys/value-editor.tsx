@@ -1,170 +1,170 @@
 /**
- * Changing a value, or writing one for a key that is not there.
- *
- * Owns: what happens when somebody else was faster: both versions are shown, and the user decides.
+ * The editor for changing a value or creating a missing key. If another client changed the key first, it shows both versions and lets the
+ * user decide.
  */
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
-import type { Node } from '../../api/keys.ts'
-import { failureOf, mayBeApplied } from '../../api/messages.ts'
+import type { KeyNode } from '../../api/keys.ts'
+import { describeWriteFailure, mayBeApplied } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { SAVES } from '../../shortcuts.ts'
-import { Code } from './code.tsx'
+import { SAVE_SHORTCUT_PROPS } from '../../shortcuts.ts'
+import { CodeEditor } from './code.tsx'
 import type { CodeView } from './code-view.ts'
-import { type Format, faultIn, guessFormat, indentJson } from './formats.ts'
-import { LifeFields, type Seen, ttlOf } from './life.tsx'
+import { findSyntaxError, guessFormat, indentJson, type ValueFormat } from './formats.ts'
 import { nameOf } from './paths.ts'
-import type { Draft, KeysSession } from './session.ts'
-import { FormatChoice } from './value.tsx'
+import type { KeysSession, ValueDraft } from './session.ts'
+import { type FetchedNode, TtlFields, ttlOf } from './ttl.tsx'
+import { FormatSelect } from './value.tsx'
 import { findKey, writeValue } from './write.ts'
 
-/** Milliseconds after the last key press until a value is checked. */
-const CHECK_MS = 300
+/** The delay between the last key press and the syntax check. */
+const SYNTAX_CHECK_DELAY_MS = 300
 
 export interface ValueEditorProps {
   readonly session: KeysSession
   readonly path: string
-  readonly draft: Draft
-  /** What is there now; undefined: no such key. */
-  readonly seen: Seen | undefined
+  readonly draft: ValueDraft
+  /** The key's current state, or undefined if it does not exist. */
+  readonly fetched: FetchedNode | undefined
 }
 
-export function ValueEditor({ session, path, draft, seen }: ValueEditorProps) {
+export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps) {
   const view = useRef<CodeView | undefined>(undefined)
-  const format = useSignal<Format>(guessFormat(nameOf(path), draft.text))
-  const fault = useSignal('')
+  const format = useSignal<ValueFormat>(guessFormat(nameOf(path), draft.text))
+  const syntaxError = useSignal('')
   const problem = useSignal('')
-  /** The editor's code is loaded on demand. */
+  /** Whether the editor has loaded. Its code is loaded on demand. */
   const isReady = useSignal(false)
   const isSaving = useSignal(false)
-  /** What is compared with; undefined: nobody was faster. */
-  const theirs = useSignal<Node | undefined>(undefined)
-  const checking = useRef<ReturnType<typeof setTimeout> | undefined>(undefined)
-  const base = useRef(draft.base)
-  /** What the user saw there last. */
-  const known = useRef(seen?.node.modifiedIndex === draft.base ? seen?.node.value : undefined)
+  /** The concurrently written version to compare with, or undefined if there is no conflict. */
+  const conflictingNode = useSignal<KeyNode | undefined>(undefined)
+  const checkTimer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined)
+  const baseIndex = useRef(draft.baseIndex)
+  /** The stored value that the user last saw. */
+  const baseValue = useRef(fetched?.node.modifiedIndex === draft.baseIndex ? fetched?.node.value : undefined)
   /** The value of a save that may have been applied. */
   const unconfirmed = useRef<string | null>(null)
-  const textNow = (): string => view.current?.text() ?? draft.text
-  const check = (): void => {
-    clearTimeout(checking.current)
+  const currentText = (): string => view.current?.text() ?? draft.text
+  const scheduleSyntaxCheck = (): void => {
+    clearTimeout(checkTimer.current)
     const timer = setTimeout(() => {
-      faultIn(textNow(), format.value).then((found) => {
-        // A later check may have overtaken this one while its parser was loading.
-        if (checking.current === timer) fault.value = found
+      findSyntaxError(currentText(), format.value).then((found) => {
+        // A later check may have started while this one was loading its parser.
+        if (checkTimer.current === timer) syntaxError.value = found
       }, console.error)
-    }, CHECK_MS)
-    checking.current = timer
+    }, SYNTAX_CHECK_DELAY_MS)
+    checkTimer.current = timer
   }
   useEffect(() => {
-    check()
+    scheduleSyntaxCheck()
     return () => {
-      clearTimeout(checking.current)
-      // Whoever looks at another key and comes back finds the text again.
-      if (session.drafts.value.has(path)) session.setDraft(path, { text: textNow(), base: base.current })
+      clearTimeout(checkTimer.current)
+      // Save the draft, so that the text is still there when the user returns from another key.
+      if (session.drafts.value.has(path)) session.setDraft(path, { text: currentText(), baseIndex: baseIndex.current })
     }
   }, [])
-  const compare = (now: Node | undefined): void => {
-    const text = textNow()
-    theirs.value = now
-    base.current = now?.modifiedIndex
-    known.current = now?.value
-    session.setDraft(path, { text, base: base.current })
+  const showConflict = (current: KeyNode | undefined): void => {
+    const text = currentText()
+    conflictingNode.value = current
+    baseIndex.current = current?.modifiedIndex
+    baseValue.current = current?.value
+    session.setDraft(path, { text, baseIndex: baseIndex.current })
   }
   const save = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
-    const form = { value: textNow(), ...ttlOf(new FormData(event.currentTarget as HTMLFormElement), seen) }
+    const form = { value: currentText(), ...ttlOf(new FormData(event.currentTarget as HTMLFormElement), fetched) }
     isSaving.value = true
     problem.value = ''
     try {
-      while (!(await writeValue(session.cluster, path, base.current, form))) {
-        const now = await findKey(session.cluster, path)
-        if (now?.value === undefined || now.value !== known.current) {
-          compare(now)
-          if (now === undefined) {
+      while (!(await writeValue(session.cluster, path, baseIndex.current, form))) {
+        const current = await findKey(session.cluster, path)
+        if (current?.value === undefined || current.value !== baseValue.current) {
+          showConflict(current)
+          if (current === undefined) {
             problem.value = 'Nothing was written: somebody deleted this key first. Press Create to recreate it.'
           }
           return
         }
-        // Only its time to live was renewed, which programs do every few seconds and nobody has to decide about.
-        base.current = now.modifiedIndex
+        // Only the TTL was renewed, which programs do every few seconds. This is not a conflict, so retry.
+        baseIndex.current = current.modifiedIndex
       }
       session.setDraft(path, undefined)
       await session.reload(path)
     } catch (error) {
       if (mayBeApplied(error)) unconfirmed.current = form.value
-      problem.value = failureOf(error)
+      problem.value = describeWriteFailure(error)
     } finally {
       isSaving.value = false
     }
   }
-  const now = seen?.node
-  const isOther = now?.modifiedIndex !== base.current && (now === undefined || now.value !== known.current)
-  const isOvertaken = isOther && !isSaving.value
-  const isApplied = isOvertaken && now?.value === unconfirmed.current
+  const current = fetched?.node
+  const hasChanged =
+    current?.modifiedIndex !== baseIndex.current && (current === undefined || current.value !== baseValue.current)
+  const hasConflict = hasChanged && !isSaving.value
+  const isApplied = hasConflict && current?.value === unconfirmed.current
   return (
     <form class="value" aria-label="Edit value" onSubmit={save}>
       <div class="bar">
-        <FormatChoice
+        <FormatSelect
           format={format.value}
           onChoose={(next) => {
             format.value = next
-            check()
+            scheduleSyntaxCheck()
           }}
         />
         {format.value === 'json' && (
           <button
             type="button"
-            disabled={!isReady.value || fault.value !== ''}
-            onClick={() => view.current?.setText(indentJson(textNow()))}
+            disabled={!isReady.value || syntaxError.value !== ''}
+            onClick={() => view.current?.setText(indentJson(currentText()))}
           >
             Indent
           </button>
         )}
       </div>
-      {isOvertaken && (
+      {hasConflict && (
         <Notice kind="look">
-          {now === undefined ? (
+          {current === undefined ? (
             'This key was deleted meanwhile. '
           ) : (
             <>
               {isApplied ? 'Your save was applied after all' : 'Somebody changed this key while you were editing'}{' '}
-              (index {now.modifiedIndex}).{' '}
+              (index {current.modifiedIndex}).{' '}
             </>
           )}
-          <button type="button" onClick={() => compare(now)}>
-            {now === undefined ? 'Recreate it with this value' : 'Compare both versions'}
+          <button type="button" onClick={() => showConflict(current)}>
+            {current === undefined ? 'Recreate it with this value' : 'Compare both versions'}
           </button>
         </Notice>
       )}
-      {theirs.value !== undefined && !isOvertaken && (
+      {conflictingNode.value !== undefined && !hasConflict && (
         <Notice kind="look">
           Nothing was written: somebody else changed this key first. The current value is red, yours is green. Edit
           yours and save, or cancel to keep theirs.
         </Notice>
       )}
-      {fault.value !== '' && <Notice kind="look">{fault.value}</Notice>}
-      <Code
+      {syntaxError.value !== '' && <Notice kind="look">{syntaxError.value}</Notice>}
+      <CodeEditor
         text={draft.text}
         format={format.value}
         label="New value"
-        before={theirs.value?.value}
+        before={conflictingNode.value?.value}
         onReady={(ready) => {
           view.current = ready
           isReady.value = true
           ready.focus()
         }}
-        onChange={check}
+        onChange={scheduleSyntaxCheck}
       />
-      <LifeFields seen={seen} />
+      <TtlFields fetched={fetched} />
       {problem.value !== '' && !isApplied && <Notice kind="bad">{problem.value}</Notice>}
       <div class="buttons">
         <button type="button" onClick={() => session.setDraft(path, undefined)}>
           Cancel
         </button>
-        <button type="submit" class="main" {...SAVES} disabled={isSaving.value || isOvertaken}>
-          {base.current === undefined ? 'Create' : 'Save'}
+        <button type="submit" class="main" {...SAVE_SHORTCUT_PROPS} disabled={isSaving.value || hasConflict}>
+          {baseIndex.current === undefined ? 'Create' : 'Save'}
         </button>
       </div>
     </form>

@@ -1,53 +1,53 @@
-/** A key's value, to read. Changing it is a step of its own (value-editor.tsx). */
+/** The read-only view of a key's value. Editing is in value-editor.tsx. */
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import type { Node } from '../../api/keys.ts'
-import { bytes } from '../../format.ts'
-import { mayWrite } from '../../me.ts'
+import type { KeyNode } from '../../api/keys.ts'
+import { formatBytes } from '../../format.ts'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
-import { Code } from './code.tsx'
+import { mayWrite } from '../../permissions.ts'
+import { CodeEditor } from './code.tsx'
 import { download } from './copy.ts'
-import { type Format, faultIn, guessFormat, indentJson, isBinary } from './formats.ts'
+import { findSyntaxError, guessFormat, indentJson, isBinary, type ValueFormat } from './formats.ts'
 import { nameOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 
-/** Characters up to which a value is shown as a whole, and may be changed here. */
-const WHOLE_MAX = 1_000_000
-/** Of a longer one: the first so many. */
-const EXCERPT = 20_000
+/** Values up to this length are shown in full and can be edited. */
+const EDITABLE_CHARS_MAX = 1_000_000
+/** How much of a longer value is shown. */
+const EXCERPT_CHARS = 20_000
 
-export interface ValueProps {
+export interface ValueViewerProps {
   readonly session: KeysSession
-  readonly node: Node
+  readonly node: KeyNode
 }
 
-export function Value({ session, node }: ValueProps) {
+export function ValueViewer({ session, node }: ValueViewerProps) {
   const value = node.value ?? ''
-  const isLong = value.length > WHOLE_MAX
-  const chosen = useSignal<Format | undefined>(undefined)
+  const isLong = value.length > EDITABLE_CHARS_MAX
+  const chosenFormat = useSignal<ValueFormat | undefined>(undefined)
   const isIndented = useSignal(false)
-  const fault = useSignal('')
-  const format = chosen.value ?? guessFormat(nameOf(node.key), value)
+  const syntaxError = useSignal('')
+  const format = chosenFormat.value ?? guessFormat(nameOf(node.key), value)
   useEffect(() => {
-    let isWanted = true
-    faultIn(value, format).then((found) => {
-      if (isWanted) fault.value = found
+    let isCurrent = true
+    findSyntaxError(value, format).then((found) => {
+      if (isCurrent) syntaxError.value = found
     }, console.error)
     return () => {
-      isWanted = false
+      isCurrent = false
     }
   }, [value, format])
-  const canIndent = format === 'json' && fault.value === ''
-  const text = isLong ? value.slice(0, EXCERPT) : canIndent && isIndented.value ? indentJson(value) : value
+  const canIndent = format === 'json' && syntaxError.value === ''
+  const text = isLong ? value.slice(0, EXCERPT_CHARS) : canIndent && isIndented.value ? indentJson(value) : value
   return (
     <section class="value" aria-label="Value">
       <div class="bar">
-        <FormatChoice
+        <FormatSelect
           format={format}
           onChoose={(next) => {
-            chosen.value = next
+            chosenFormat.value = next
           }}
         />
         {canIndent && !isLong && (
@@ -62,7 +62,7 @@ export function Value({ session, node }: ValueProps) {
             Indented
           </label>
         )}
-        <span class="quiet size">{bytes(new Blob([value]).size)}</span>
+        <span class="quiet size">{formatBytes(new Blob([value]).size)}</span>
         <button type="button" onClick={() => download(nameOf(node.key), value, 'text/plain')}>
           Download
         </button>
@@ -71,7 +71,7 @@ export function Value({ session, node }: ValueProps) {
             type="button"
             class="main"
             disabled={isLong}
-            onClick={() => session.setDraft(node.key, { text: value, base: node.modifiedIndex })}
+            onClick={() => session.setDraft(node.key, { text: value, baseIndex: node.modifiedIndex })}
           >
             Edit
           </button>
@@ -79,36 +79,40 @@ export function Value({ session, node }: ValueProps) {
       </div>
       {isLong && (
         <Notice kind="look">
-          This value is long. Here are its first {EXCERPT.toLocaleString('en')} characters; download it to see all. To
-          change it, use <code>curl -X PUT --data-urlencode value@FILE</code>.
+          This value is long. Here are its first {EXCERPT_CHARS.toLocaleString('en')} characters; download it to see
+          all. To change it, use <code>curl -X PUT --data-urlencode value@FILE</code>.
         </Notice>
       )}
-      {isBinary(value.slice(0, WHOLE_MAX)) && (
+      {isBinary(value.slice(0, EDITABLE_CHARS_MAX)) && (
         <Notice kind="look">
           This value holds bytes that are not text. Editing it here may damage them; write it with the program that made
           it.
         </Notice>
       )}
       <Masked path={node.key} values={[value]}>
-        {fault.value !== '' && <Notice kind="look">{fault.value}</Notice>}
-        {value === '' ? <p class="quiet">The value is empty.</p> : <Code text={text} format={format} label="Value" />}
+        {syntaxError.value !== '' && <Notice kind="look">{syntaxError.value}</Notice>}
+        {value === '' ? (
+          <p class="quiet">The value is empty.</p>
+        ) : (
+          <CodeEditor text={text} format={format} label="Value" />
+        )}
       </Masked>
     </section>
   )
 }
 
-export function FormatChoice({
+export function FormatSelect({
   format,
   onChoose,
 }: {
-  readonly format: Format
-  readonly onChoose: (format: Format) => void
+  readonly format: ValueFormat
+  readonly onChoose: (format: ValueFormat) => void
 }) {
   return (
     <select
       aria-label="Format"
       value={format}
-      onChange={({ currentTarget }) => onChoose(currentTarget.value as Format)}
+      onChange={({ currentTarget }) => onChoose(currentTarget.value as ValueFormat)}
     >
       <option value="text">Text</option>
       <option value="json">JSON</option>

@@ -1,25 +1,24 @@
 /**
- * Writing a key so that nobody's change is lost: only over what the user saw.
- *
- * Owns: the condition of each write. Leaves to others: what the user is asked when it does not hold.
+ * Conditional writes and deletes. They succeed only if the key is still at the version that the user saw, so that no concurrent change is
+ * lost.
  */
-import type { Cluster } from '../../api/http.ts'
-import { deleteKey, getKey, type Node, putKey } from '../../api/keys.ts'
-import { Code, codeOf } from '../../api/messages.ts'
+import type { ClusterTarget } from '../../api/http.ts'
+import { deleteKey, getKey, type KeyNode, putKey } from '../../api/keys.ts'
+import { codeOf, V2ErrorCode } from '../../api/messages.ts'
 
-/** False: somebody was faster, and nothing was written. */
+/** Returns false, with nothing written, if another client changed the key first. */
 export async function writeValue(
-  cluster: Cluster,
+  cluster: ClusterTarget,
   key: string,
-  base: number | undefined,
+  baseIndex: number | undefined,
   form: { readonly value: string; readonly ttl?: string },
 ): Promise<boolean> {
-  const condition = base === undefined ? { prevExist: 'false' } : { prevIndex: `${base}` }
+  const condition = baseIndex === undefined ? { prevExist: 'false' } : { prevIndex: `${baseIndex}` }
   return unlessChanged(() => putKey(cluster, key, { ...form, ...condition }))
 }
 
-/** False: somebody changed it, and it is still there. */
-export async function deleteUnchanged(cluster: Cluster, { key, modifiedIndex }: Node): Promise<boolean> {
+/** Returns false if another client changed or deleted the key first. */
+export async function deleteUnchanged(cluster: ClusterTarget, { key, modifiedIndex }: KeyNode): Promise<boolean> {
   return unlessChanged(() => deleteKey(cluster, key, { prevIndex: `${modifiedIndex}` }))
 }
 
@@ -29,17 +28,17 @@ async function unlessChanged(write: () => Promise<unknown>): Promise<boolean> {
     return true
   } catch (error) {
     const code = codeOf(error)
-    if (code === Code.compareFailed || code === Code.exists || code === Code.notFound) return false
+    if (code === V2ErrorCode.compareFailed || code === V2ErrorCode.exists || code === V2ErrorCode.notFound) return false
     throw error
   }
 }
 
-/** What is there now; undefined: nothing. */
-export async function findKey(cluster: Cluster, key: string): Promise<Node | undefined> {
+/** Returns the current node, or undefined if the key does not exist. */
+export async function findKey(cluster: ClusterTarget, key: string): Promise<KeyNode | undefined> {
   try {
     return (await getKey(cluster, key)).node
   } catch (error) {
-    if (codeOf(error) === Code.notFound) return undefined
+    if (codeOf(error) === V2ErrorCode.notFound) return undefined
     throw error
   }
 }

@@ -1,27 +1,27 @@
-/** One event: what was there before, and what after. */
+/** The details of one event, with the key's state before and after it. */
 
-import type { KeyEvent, Node } from '../../api/keys.ts'
-import { duration, moment } from '../../format.ts'
+import type { KeyEvent, KeyNode } from '../../api/keys.ts'
+import { formatDateTime, formatDuration } from '../../format.ts'
 import { Masked } from '../../parts/masked.tsx'
 import { hrefOf } from '../../state.ts'
-import { Side } from './side.tsx'
-import { isDirectory, kindOf } from './words.ts'
+import { isDirectory, kindOf } from './event-kind.ts'
+import { SidePanel } from './side-panel.tsx'
 
-/** Longer values are cut: a page with megabytes of text stands still. */
+/** Longer values are truncated, because megabytes of text would freeze the page. */
 const VALUE_CHARS_MAX = 50_000
 
-export interface DetailProps {
+export interface EventDetailProps {
   readonly event: KeyEvent
   readonly ms: number | undefined
   readonly onClose: () => void
 }
 
-export function Detail({ event, ms, onClose }: DetailProps) {
+export function EventDetail({ event, ms, onClose }: EventDetailProps) {
   const { action, node, prevNode } = event
   const kind = kindOf(event)
-  const isGone = kind === 'deleted' || kind === 'expired'
+  const isRemoved = kind === 'deleted' || kind === 'expired'
   return (
-    <Side title={node.key} onClose={onClose}>
+    <SidePanel title={node.key} onClose={onClose}>
       <dl>
         <dt>Event</dt>
         <dd>
@@ -29,7 +29,7 @@ export function Detail({ event, ms, onClose }: DetailProps) {
           {kind} <span class="quiet">({action})</span>
         </dd>
         <dt>Time</dt>
-        <dd>{ms === undefined ? 'before this page was opened' : moment(ms)}</dd>
+        <dd>{ms === undefined ? 'before this page was opened' : formatDateTime(ms)}</dd>
         {event.author !== undefined && (
           <>
             <dt>Author</dt>
@@ -39,20 +39,20 @@ export function Detail({ event, ms, onClose }: DetailProps) {
         <dt>Index</dt>
         <dd>{node.modifiedIndex}</dd>
       </dl>
-      <State label="Before" node={prevNode} />
-      <State label="After" node={isGone ? undefined : node} />
+      <NodeState label="Before" node={prevNode} />
+      <NodeState label="After" node={isRemoved ? undefined : node} />
       <a href={hrefOf('keys', node.key.split('/').slice(1))}>Open in Keys</a>
-    </Side>
+    </SidePanel>
   )
 }
 
-function State({ label, node }: { readonly label: string; readonly node: Node | undefined }) {
+function NodeState({ label, node }: { readonly label: string; readonly node: KeyNode | undefined }) {
   const value = node?.value ?? ''
   return (
     <section class="event-state">
       <h3>
         {label}
-        {node?.ttl !== undefined && <span class="quiet"> · TTL {duration(node.ttl)}</span>}
+        {node?.ttl !== undefined && <span class="quiet"> · TTL {formatDuration(node.ttl)}</span>}
       </h3>
       {node === undefined ? (
         <p class="quiet">does not exist</p>

@@ -1,95 +1,101 @@
 /**
- * How far back the server can tell what happened.
- *
- * Owns: that question, and asking until somebody answers. Leaves to others: the events themselves (`follow`).
+ * Finds the range of indexes in the server's event history. Also has helpers that retry a request and that run work only while the tab is
+ * visible.
  */
 import { pause as pauseQuietly } from '../../../src/platform/backoff.ts'
-import { ApiError, type Cluster } from '../../api/http.ts'
+import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
 import { openEvents } from '../../api/keys.ts'
 
-/** Indexes of the store, which count every change of any key. */
-export interface History {
-  /** The first index that can still be asked for. */
+/** A range of store indexes. The store index increases with every change to any key. */
+export interface HistoryRange {
+  /** The oldest index from which a watch can still start. */
   readonly oldest: number
-  /** The last one that has happened. */
+  /** The current store index. */
   readonly newest: number
 }
 
 const EVENT_INDEX_CLEARED = 401
-/** Between two attempts, milliseconds. */
+/** The delay between attempts. */
 const RETRY_MS = 1000
 
-/** @param path Of a directory that the user may read. @throws ApiError, or AbortError. */
-export async function historyOf(cluster: Cluster, path: string, signal: AbortSignal): Promise<History> {
-  const enough = new AbortController()
+/** @param path A directory that the user may read. @throws HttpApiError, or AbortError. */
+export async function fetchHistoryRange(
+  cluster: ClusterTarget,
+  path: string,
+  signal: AbortSignal,
+): Promise<HistoryRange> {
+  const abortController = new AbortController()
   try {
-    // Nobody tells the oldest index, but a server that no longer has the first one says what it has instead.
-    // muster's stream, since nginx holds back the headers of a v2 watch until its first event.
-    const response = await openEvents(cluster, path, 1, AbortSignal.any([signal, enough.signal]))
+    // No endpoint returns the oldest index, but the error for a watch from index 1 includes it.
+    // Use muster's stream, because nginx withholds the headers of a v2 watch until its first event.
+    const response = await openEvents(cluster, path, 1, AbortSignal.any([signal, abortController.signal]))
     return { oldest: 1, newest: Number(response.headers.get('X-Etcd-Index')) }
   } catch (error) {
-    if (!(error instanceof ApiError) || error.code !== EVENT_INDEX_CLEARED) throw error
+    if (!(error instanceof HttpApiError) || error.code !== EVENT_INDEX_CLEARED) throw error
     return { oldest: Number(/\[(\d+)\//.exec(error.subject)?.[1] ?? error.index + 1), newest: error.index }
   } finally {
-    enough.abort()
+    abortController.abort()
   }
 }
 
-/** Asks again until the server answers. @throws ApiError when it refuses, or the signal's reason. */
-export async function untilAnswered<T>(
-  ask: () => Promise<T>,
+/**
+ * Retries a request until the server responds without a server error. @throws HttpApiError if the server refuses it, or the signal's
+ * reason.
+ */
+export async function retryUntilReachable<T>(
+  request: () => Promise<T>,
   signal: AbortSignal,
-  onConnection: (isThere: boolean) => void,
+  onConnection: (isConnected: boolean) => void,
 ): Promise<T> {
   while (true) {
     try {
-      const answer = await ask()
+      const result = await request()
       signal.throwIfAborted()
       onConnection(true)
-      return answer
+      return result
     } catch (error) {
       signal.throwIfAborted()
-      if (!(error instanceof ApiError) || (error.status > 0 && error.status < 500)) throw error
+      if (!(error instanceof HttpApiError) || (error.status > 0 && error.status < 500)) throw error
       onConnection(false)
     }
     await pause(RETRY_MS, signal)
   }
 }
 
-/** Why a directory cannot be shown, and what to do. */
-export function refusalOf(path: string, { status, message }: ApiError): string {
+/** Describes why a directory cannot be read, and what to do about it. */
+export function describeReadError(path: string, { status, message }: HttpApiError): string {
   return status === 401 || status === 403
     ? `Permission denied for ${path}. Log in as a user who can read it, or choose another directory.`
     : `${path} cannot be read: ${message}. Choose another directory.`
 }
 
-/** Rejects with the signal's reason when that comes first. */
+/** Waits for `ms`. Rejects with the signal's reason if it is aborted first. */
 export async function pause(ms: number, signal: AbortSignal): Promise<void> {
   await pauseQuietly(ms, signal)
   signal.throwIfAborted()
 }
 
 /**
- * Does something while the tab is in sight, anew each time that it is. A browser has six connections to a server for all its tabs
- * together: those that nobody looks at must not hold them.
+ * Runs `work` each time the tab becomes visible, and aborts it when the tab is hidden. A browser allows six connections to a server across
+ * all tabs, so hidden tabs must not hold any.
  *
- * @returns what ends it.
+ * @returns A function that stops it.
  */
-export function whileInSight(work: (signal: AbortSignal) => void): () => void {
-  let now: AbortController | undefined
-  const look = (): void => {
+export function runWhileVisible(work: (signal: AbortSignal) => void): () => void {
+  let running: AbortController | undefined
+  const onVisibilityChange = (): void => {
     if (document.hidden) {
-      now?.abort()
-      now = undefined
-    } else if (now === undefined) {
-      now = new AbortController()
-      work(now.signal)
+      running?.abort()
+      running = undefined
+    } else if (running === undefined) {
+      running = new AbortController()
+      work(running.signal)
     }
   }
-  document.addEventListener('visibilitychange', look)
-  look()
+  document.addEventListener('visibilitychange', onVisibilityChange)
+  onVisibilityChange()
   return () => {
-    document.removeEventListener('visibilitychange', look)
-    now?.abort()
+    document.removeEventListener('visibilitychange', onVisibilityChange)
+    running?.abort()
   }
 }

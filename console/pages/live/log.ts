@@ -1,49 +1,47 @@
 /**
- * The events that the page keeps.
- *
- * Owns: their bounds, which are by number and by length, since a value may have a megabyte. Leaves to others: getting them
- * (`stream.ts`), showing them.
+ * The buffer of events that the Live page shows. It is bounded by count and by total length, since a value may be a megabyte long.
+ * `stream.ts` fills it.
  */
 import type { KeyEvent } from '../../api/keys.ts'
 
-/** The oldest make way for more. */
+/** Beyond this number, the oldest entries are dropped. */
 export const ENTRIES_MAX = 10_000
 const CHARS_MAX = 32 * 1024 * 1024
 
 export interface EventEntry {
-  /** Counts up. */
+  /** A unique, increasing id. */
   readonly id: number
   readonly event: KeyEvent
-  /** When it happened, milliseconds since 1970; undefined: before the page was opened, and nobody knows. */
+  /** The time of the event in milliseconds since 1970. Undefined if it happened before the page was opened and its time is unknown. */
   readonly ms: number | undefined
 }
 
-/** A place where events are missing. */
+/** Marks a gap where events are missing. */
 export interface GapEntry {
   readonly id: number
-  /** So many changes of the whole store lie in between, at most. */
+  /** The number of store indexes in the gap, which is an upper bound on the missing events. */
   readonly missed: number
 }
 
-export type Entry = EventEntry | GapEntry
+export type LiveEntry = EventEntry | GapEntry
 
 export class EventLog {
   /** Newest last. */
-  #entries: Entry[] = []
+  #entries: LiveEntry[] = []
   #chars = 0
   #dropped = 0
 
   /** Newest last. */
-  get entries(): readonly Entry[] {
+  get entries(): readonly LiveEntry[] {
     return this.#entries
   }
 
-  /** How many made way. */
+  /** The number of entries dropped to stay within the bounds. */
   get dropped(): number {
     return this.#dropped
   }
 
-  add(added: readonly Entry[]): void {
+  add(added: readonly LiveEntry[]): void {
     for (const entry of added) {
       this.#entries.push(entry)
       this.#chars += charsOf(entry)
@@ -51,7 +49,7 @@ export class EventLog {
     let surplus = Math.max(0, this.#entries.length - ENTRIES_MAX)
     for (const entry of this.#entries.slice(0, surplus)) this.#chars -= charsOf(entry)
     for (; this.#chars > CHARS_MAX && surplus < this.#entries.length - 1; surplus++) {
-      this.#chars -= charsOf(this.#entries[surplus] as Entry)
+      this.#chars -= charsOf(this.#entries[surplus] as LiveEntry)
     }
     this.#entries.splice(0, surplus)
     this.#dropped += surplus
@@ -64,7 +62,7 @@ export class EventLog {
   }
 }
 
-function charsOf(entry: Entry): number {
+function charsOf(entry: LiveEntry): number {
   if (!('event' in entry)) return 0
   const { node, prevNode } = entry.event
   return node.key.length + (node.value?.length ?? 0) + (prevNode?.value?.length ?? 0)

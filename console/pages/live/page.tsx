@@ -1,95 +1,103 @@
-/** All events as they happen, newest first. */
+/** The Live page, which shows events as they happen, newest first. */
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
-import { readablePaths } from '../../me.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { Readable } from '../../parts/readable.tsx'
-import { Rows, wideRowHeight } from '../../parts/rows.tsx'
-import { useWatch } from '../../parts/stale.tsx'
-import { cluster, hrefOf, logins, rest } from '../../state.ts'
-import { Detail } from './detail.tsx'
-import { ENTRIES_MAX, type Entry, type EventEntry } from './log.ts'
+import { ReadablePaths } from '../../parts/readable-paths.tsx'
+import { useWatchStatus } from '../../parts/stale.tsx'
+import { VirtualList, wideRowHeight } from '../../parts/virtual-list.tsx'
+import { readablePaths } from '../../permissions.ts'
+import { cluster, hrefOf, loginVersion, routeSegments } from '../../state.ts'
+import { EventDetail } from './detail.tsx'
+import { KIND_DESCRIPTIONS, kindOf, type LiveEventKind } from './event-kind.ts'
+import { ENTRIES_MAX, type EventEntry, type LiveEntry } from './log.ts'
 import { EntryRow } from './row.tsx'
-import { type Halt, LiveStream } from './stream.ts'
-import { KINDS, type Kind, kindOf } from './words.ts'
+import { LiveStream, type PauseReason } from './stream.ts'
 
-const HALTS: Readonly<Record<Halt, string>> = {
+const PAUSE_MESSAGES: Readonly<Record<PauseReason, string>> = {
   asked: 'Paused. Resume to catch up.',
   reading: 'Paused while you scroll.',
   full: 'The list is full. Resume to load later events.',
 }
 
 export function LivePage() {
-  const path = `/${rest.value.filter((name) => name !== '').join('/')}`
-  // Another directory or another user is another stream.
-  return <Events key={`${logins.value} ${path}`} path={path} />
+  const path = `/${routeSegments.value.filter((name) => name !== '').join('/')}`
+  // Remount with a new stream when the directory or the user changes.
+  return <EventList key={`${loginVersion.value} ${path}`} path={path} />
 }
 
-function Events({ path }: { readonly path: string }) {
+function EventList({ path }: { readonly path: string }) {
   const stream = useMemo(() => new LiveStream(cluster.value, path), [path])
-  useEffect(() => () => stream.end(), [stream])
-  useWatch(stream.isConnected)
-  const part = useSignal('')
-  const left = useSignal<ReadonlySet<Kind>>(new Set())
-  const chosen = useSignal<EventEntry | undefined>(undefined)
+  useEffect(() => () => stream.close(), [stream])
+  useWatchStatus(stream.isConnected)
+  const keyFilter = useSignal('')
+  const hiddenKinds = useSignal<ReadonlySet<LiveEventKind>>(new Set())
+  const selected = useSignal<EventEntry | undefined>(undefined)
   const list = useRef<HTMLDivElement>(null)
   stream.version.value
-  const entries = filtered(stream.log.entries, part.value, left.value)
-  const halt = stream.halted.value
+  const entries = filterEntries(stream.log.entries, keyFilter.value, hiddenKinds.value)
+  const pauseReason = stream.pauseReason.value
 
-  const goOn = (): void => {
+  const resume = (): void => {
     list.current?.querySelector('.rows')?.scrollTo(0, 0)
-    stream.goOn()
+    stream.resume()
   }
-  // The rows would run away from whoever reads them.
+  // Pause while the list is scrolled down, so that new rows do not move the ones being read.
   const onScroll = ({ target }: Event): void => {
     const { scrollTop } = target as HTMLElement
-    if (scrollTop > 0 && stream.halted.value === undefined) stream.halt('reading')
-    else if (scrollTop === 0 && stream.halted.value === 'reading') stream.goOn()
+    if (scrollTop > 0 && stream.pauseReason.value === undefined) stream.pause('reading')
+    else if (scrollTop === 0 && stream.pauseReason.value === 'reading') stream.resume()
   }
   return (
     <>
       <div class="bar">
         <h1>Live</h1>
-        {/* Has its place always: a list that moved would slip from under the pointer. */}
+        {/* Always rendered, so that the list does not shift under the pointer when a message appears. */}
         <p class="halt grows" role="status">
-          {halt !== undefined && HALTS[halt]}
+          {pauseReason !== undefined && PAUSE_MESSAGES[pauseReason]}
         </p>
-        <button type="button" onClick={() => stream.beginWithOldest()}>
+        <button type="button" onClick={() => stream.restartFromOldest()}>
           Start from oldest
         </button>
-        {halt !== undefined && (
-          <button type="button" onClick={() => stream.beginWithPresent()}>
+        {pauseReason !== undefined && (
+          <button type="button" onClick={() => stream.restartFromNow()}>
             Jump to now
           </button>
         )}
-        <button type="button" class="main" onClick={() => (halt === undefined ? stream.halt('asked') : goOn())}>
-          {halt === undefined ? 'Pause' : 'Resume'}
+        <button
+          type="button"
+          class="main"
+          onClick={() => (pauseReason === undefined ? stream.pause('asked') : resume())}
+        >
+          {pauseReason === undefined ? 'Pause' : 'Resume'}
         </button>
       </div>
       <div class="bar">
         <DirectoryField path={path} />
         <label class="grows">
           Filter by key
-          <input type="search" value={part.value} onInput={({ currentTarget }) => (part.value = currentTarget.value)} />
+          <input
+            type="search"
+            value={keyFilter.value}
+            onInput={({ currentTarget }) => (keyFilter.value = currentTarget.value)}
+          />
         </label>
         <fieldset class="kinds" aria-label="Event types">
-          {(Object.keys(KINDS) as Kind[]).map((kind) => (
-            <label key={kind} title={KINDS[kind]}>
+          {(Object.keys(KIND_DESCRIPTIONS) as LiveEventKind[]).map((kind) => (
+            <label key={kind} title={KIND_DESCRIPTIONS[kind]}>
               <input
                 type="checkbox"
-                checked={!left.value.has(kind)}
-                onChange={() => (left.value = toggled(left.value, kind))}
+                checked={!hiddenKinds.value.has(kind)}
+                onChange={() => (hiddenKinds.value = toggleKind(hiddenKinds.value, kind))}
               />
               {kind}
             </label>
           ))}
         </fieldset>
       </div>
-      <Readable page="live" paths={readablePaths.value} />
-      {stream.refusal.value !== '' && (path !== '/' || readablePaths.value.length === 0) && (
-        <Notice kind="bad">{stream.refusal.value}</Notice>
+      <ReadablePaths page="live" paths={readablePaths.value} />
+      {stream.errorMessage.value !== '' && (path !== '/' || readablePaths.value.length === 0) && (
+        <Notice kind="bad">{stream.errorMessage.value}</Notice>
       )}
       {stream.missed.value > 0 && (
         <Notice kind="look">
@@ -102,19 +110,19 @@ function Events({ path }: { readonly path: string }) {
           {entries.length === 0 ? (
             <p class="quiet">{emptyText(stream)}</p>
           ) : (
-            <Rows
+            <VirtualList
               count={entries.length}
               height={wideRowHeight()}
               label="Events"
               row={(at) => {
-                const entry = entries[at] as Entry
+                const entry = entries[at] as LiveEntry
                 return (
                   <EntryRow
                     key={entry.id}
                     entry={entry}
-                    isChosen={entry.id === chosen.value?.id}
+                    isChosen={entry.id === selected.value?.id}
                     onChoose={(one) => {
-                      chosen.value = one
+                      selected.value = one
                     }}
                   />
                 )
@@ -122,17 +130,17 @@ function Events({ path }: { readonly path: string }) {
             />
           )}
         </div>
-        {chosen.value !== undefined && (
-          <Detail
-            key={chosen.value.id}
-            {...chosen.value}
+        {selected.value !== undefined && (
+          <EventDetail
+            key={selected.value.id}
+            {...selected.value}
             onClose={() => {
-              chosen.value = undefined
+              selected.value = undefined
             }}
           />
         )}
       </div>
-      <Facts stream={stream} />
+      <StreamStats stream={stream} />
     </>
   )
 }
@@ -140,8 +148,8 @@ function Events({ path }: { readonly path: string }) {
 function DirectoryField({ path }: { readonly path: string }) {
   const open = (event: SubmitEvent): void => {
     event.preventDefault()
-    const given = new FormData(event.currentTarget as HTMLFormElement).get('directory')
-    const names = String(given).split('/')
+    const input = new FormData(event.currentTarget as HTMLFormElement).get('directory')
+    const names = String(input).split('/')
     location.hash = hrefOf(
       'live',
       names.filter((name) => name !== ''),
@@ -157,7 +165,7 @@ function DirectoryField({ path }: { readonly path: string }) {
   )
 }
 
-function Facts({ stream }: { readonly stream: LiveStream }) {
+function StreamStats({ stream }: { readonly stream: LiveStream }) {
   stream.version.value
   const { entries, dropped } = stream.log
   const history = stream.history.value
@@ -173,21 +181,25 @@ function Facts({ stream }: { readonly stream: LiveStream }) {
   )
 }
 
-/** Newest first. */
-function filtered(entries: readonly Entry[], part: string, left: ReadonlySet<Kind>): readonly Entry[] {
-  const isWanted = (entry: Entry): boolean =>
-    !('event' in entry) || (entry.event.node.key.includes(part) && !left.has(kindOf(entry.event)))
-  return (part === '' && left.size === 0 ? entries : entries.filter(isWanted)).toReversed()
+/** Returns the matching entries, newest first. */
+function filterEntries(
+  entries: readonly LiveEntry[],
+  keyFilter: string,
+  hiddenKinds: ReadonlySet<LiveEventKind>,
+): readonly LiveEntry[] {
+  const matches = (entry: LiveEntry): boolean =>
+    !('event' in entry) || (entry.event.node.key.includes(keyFilter) && !hiddenKinds.has(kindOf(entry.event)))
+  return (keyFilter === '' && hiddenKinds.size === 0 ? entries : entries.filter(matches)).toReversed()
 }
 
-function toggled(kinds: ReadonlySet<Kind>, kind: Kind): ReadonlySet<Kind> {
+function toggleKind(kinds: ReadonlySet<LiveEventKind>, kind: LiveEventKind): ReadonlySet<LiveEventKind> {
   const others = new Set(kinds)
   if (!others.delete(kind)) others.add(kind)
   return others
 }
 
-function emptyText({ history, log, refusal }: LiveStream): string {
-  if (refusal.value !== '') return ''
+function emptyText({ history, log, errorMessage }: LiveStream): string {
+  if (errorMessage.value !== '') return ''
   if (history.value === undefined) return 'Loading…'
   return log.entries.length === 0
     ? 'No recent changes. New ones appear automatically, and "Start from oldest" shows earlier ones.'

@@ -1,16 +1,16 @@
-/** One line of the list: an event, or a place where some are missing. */
+/** One row of the event list, which shows either an event or a gap. */
 
-import { moment } from '../../format.ts'
+import { formatDateTime } from '../../format.ts'
 import { looksSecret, MASK } from '../../secrets.ts'
-import type { Entry, EventEntry } from './log.ts'
-import { isDirectory, KINDS, kindOf } from './words.ts'
+import { isDirectory, KIND_DESCRIPTIONS, kindOf } from './event-kind.ts'
+import type { EventEntry, LiveEntry } from './log.ts'
 
-/** A line shows no more, however long a value is. */
+/** The maximum length of the value shown in a row. */
 const PREVIEW_CHARS = 200
 const COLOURS = { created: 'good', changed: '', renewed: 'faint', deleted: 'look', expired: 'bad' } as const
 
 export interface EntryRowProps {
-  readonly entry: Entry
+  readonly entry: LiveEntry
   readonly isChosen: boolean
   readonly onChoose: (entry: EventEntry) => void
 }
@@ -21,13 +21,13 @@ export function EntryRow({ entry, isChosen, onChoose }: EntryRowProps) {
   }
   const { event, ms } = entry
   const kind = kindOf(event)
-  const whole = event.node.value ?? event.prevNode?.value ?? ''
-  const value = looksSecret(event.node.key, whole) ? MASK : whole.slice(0, PREVIEW_CHARS)
+  const fullValue = event.node.value ?? event.prevNode?.value ?? ''
+  const value = looksSecret(event.node.key, fullValue) ? MASK : fullValue.slice(0, PREVIEW_CHARS)
   return (
     <li>
       <button type="button" class="event" aria-pressed={isChosen} onClick={() => onChoose(entry)}>
-        <time>{ms === undefined ? 'earlier' : moment(ms)}</time>
-        <span class={`tag ${COLOURS[kind]}`} title={KINDS[kind]}>
+        <time>{ms === undefined ? 'earlier' : formatDateTime(ms)}</time>
+        <span class={`tag ${COLOURS[kind]}`} title={KIND_DESCRIPTIONS[kind]}>
           {isDirectory(event) && 'directory '}
           {kind}
         </span>

@@ -1,165 +1,174 @@
 /**
- * The events of a directory, which one may halt and let go on without a gap.
+ * A stream of a directory's events that can be paused and resumed without a gap.
  *
- * Owns: which index is wanted next, whatever comes between: a pause, a lost connection, a tab that nobody looks at. Hands events on once for
- * each frame of the screen. Leaves to others: keeping them (`log.ts`), the connection (`follow`).
+ * It tracks the next index across pauses, lost connections and hidden tabs, and adds events to the log (`log.ts`) once per animation frame.
  */
 import { signal } from '@preact/signals'
-import { ApiError, type Cluster } from '../../api/http.ts'
-import { follow, type KeyEvent } from '../../api/keys.ts'
-import { type History, historyOf, refusalOf, untilAnswered, whileInSight } from './history.ts'
-import { ENTRIES_MAX, type Entry, EventLog } from './log.ts'
-import { timeOf } from './words.ts'
+import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
+import { followKeys, type KeyEvent } from '../../api/keys.ts'
+import { timeOf } from './event-kind.ts'
+import {
+  describeReadError,
+  fetchHistoryRange,
+  type HistoryRange,
+  retryUntilReachable,
+  runWhileVisible,
+} from './history.ts'
+import { ENTRIES_MAX, EventLog, type LiveEntry } from './log.ts'
 
-/** Why nothing comes: somebody said so, scrolled down to read, or has a full list of past events before him. */
-export type Halt = 'asked' | 'reading' | 'full'
+/** Why the stream is paused: the user pressed Pause (`asked`), scrolled down (`reading`), or the list is full of past events (`full`). */
+export type PauseReason = 'asked' | 'reading' | 'full'
 
-/** So many of the last indexes are looked through at the start, so that a page does not begin empty. Most may be heartbeats. */
-const RECENT = 2_000
+/** The stream starts this many indexes in the past, so that the page does not begin empty. Most of them may be heartbeats. */
+const RECENT_INDEXES = 2_000
 
 export class LiveStream {
   readonly log = new EventLog()
-  /** Counts up whenever the log has changed. */
+  /** Incremented whenever the log changes. */
   readonly version = signal(0)
-  readonly halted = signal<Halt | undefined>(undefined)
+  readonly pauseReason = signal<PauseReason | undefined>(undefined)
   readonly isConnected = signal(true)
-  /** Why nothing comes, as a sentence; empty: it does. */
-  readonly refusal = signal('')
-  /** Events that nobody can show any more, at most: they left the history during a pause or without a connection. */
+  /** The message to show if the server refused the watch, or an empty string. */
+  readonly errorMessage = signal('')
+  /** An upper bound on the events that left the server's history during a pause or a lost connection. */
   readonly missed = signal(0)
-  /** As it was when the page last asked. */
-  readonly history = signal<History | undefined>(undefined)
-  readonly #cluster: Cluster
+  /** The server's history range when it was last fetched. */
+  readonly history = signal<HistoryRange | undefined>(undefined)
+  readonly #cluster: ClusterTarget
   readonly #path: string
-  readonly #close: () => void
-  #inSight: AbortSignal | undefined
-  #following: AbortController | undefined
-  /** The first index that was not seen yet; 0: the oldest. Undefined: only what is recent. */
-  #next: number | undefined
-  #ids = 0
-  #waiting: Entry[] = []
+  readonly #stopVisibilityListener: () => void
+  #visibleSignal: AbortSignal | undefined
+  #watch: AbortController | undefined
+  /** The next index to read. 0 starts at the oldest event, and undefined starts with recent events. */
+  #nextIndex: number | undefined
+  #nextId = 0
+  #pending: LiveEntry[] = []
   #frame = 0
-  /** Past events that may still come before the list is full. */
-  #room = Number.POSITIVE_INFINITY
+  /** The number of past events that still fit before the list is full. */
+  #capacity = Number.POSITIVE_INFINITY
 
-  constructor(cluster: Cluster, path: string) {
+  constructor(cluster: ClusterTarget, path: string) {
     this.#cluster = cluster
     this.#path = path
-    this.#close = whileInSight((signal) => {
-      this.#inSight = signal
-      this.#begin()
+    this.#stopVisibilityListener = runWhileVisible((signal) => {
+      this.#visibleSignal = signal
+      this.#start()
     })
   }
 
   get next(): number {
-    return this.#next ?? 0
+    return this.#nextIndex ?? 0
   }
 
-  halt(why: Halt): void {
-    this.#following?.abort()
-    this.#show()
-    this.halted.value = why
+  pause(reason: PauseReason): void {
+    this.#watch?.abort()
+    this.#flush()
+    this.pauseReason.value = reason
   }
 
-  /** Goes on where it was halted. */
-  goOn(): void {
-    if (this.halted.value === 'full') this.#room = ENTRIES_MAX
-    this.halted.value = undefined
-    this.#begin()
+  /** Continues from where the stream was paused. */
+  resume(): void {
+    if (this.pauseReason.value === 'full') this.#capacity = ENTRIES_MAX
+    this.pauseReason.value = undefined
+    this.#start()
   }
 
-  /** Shows what the server still knows from its first event on, a full list at a time. */
-  beginWithOldest(): void {
+  /** Restarts at the oldest event in the server's history, and pauses each time the list is full. */
+  restartFromOldest(): void {
     this.#restart(0, ENTRIES_MAX)
   }
 
-  /** Leaves out what has not been read yet. */
-  beginWithPresent(): void {
+  /** Skips the unread events and restarts with the recent ones. */
+  restartFromNow(): void {
     this.#restart(undefined, Number.POSITIVE_INFINITY)
   }
 
-  end(): void {
-    this.#close()
-    this.#following?.abort()
+  close(): void {
+    this.#stopVisibilityListener()
+    this.#watch?.abort()
     cancelAnimationFrame(this.#frame)
   }
 
-  #restart(next: number | undefined, room: number): void {
-    this.#following?.abort()
-    this.#waiting = []
+  #restart(next: number | undefined, capacity: number): void {
+    this.#watch?.abort()
+    this.#pending = []
     this.log.clear()
     this.missed.value = 0
     this.version.value += 1
-    this.#next = next
-    this.#room = room
-    this.halted.value = undefined
-    this.#begin()
+    this.#nextIndex = next
+    this.#capacity = capacity
+    this.pauseReason.value = undefined
+    this.#start()
   }
 
-  #begin(): void {
-    if (this.#inSight === undefined || this.#inSight.aborted || this.halted.value !== undefined) return
-    this.#following?.abort()
-    this.#following = new AbortController()
-    const signal = AbortSignal.any([this.#inSight, this.#following.signal])
+  #start(): void {
+    if (this.#visibleSignal === undefined || this.#visibleSignal.aborted || this.pauseReason.value !== undefined) return
+    this.#watch?.abort()
+    this.#watch = new AbortController()
+    const signal = AbortSignal.any([this.#visibleSignal, this.#watch.signal])
     this.#follow(signal).then(
       () => {},
       (error: unknown) => {
         if (signal.aborted) return
-        if (!(error instanceof ApiError)) throw error
-        this.refusal.value = refusalOf(this.#path, error)
+        if (!(error instanceof HttpApiError)) throw error
+        this.errorMessage.value = describeReadError(this.#path, error)
       },
     )
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
-    const onConnection = (isThere: boolean): void => {
-      if (!signal.aborted) this.isConnected.value = isThere
+    const onConnection = (isConnected: boolean): void => {
+      if (!signal.aborted) this.isConnected.value = isConnected
     }
-    const history = await untilAnswered(() => historyOf(this.#cluster, this.#path, signal), signal, onConnection)
+    const history = await retryUntilReachable(
+      () => fetchHistoryRange(this.#cluster, this.#path, signal),
+      signal,
+      onConnection,
+    )
     const { oldest, newest } = history
     this.history.value = history
-    this.refusal.value = ''
-    this.#next ??= Math.max(oldest, newest + 1 - RECENT)
-    if (this.#next === 0) this.#next = oldest
-    else if (this.#next < oldest) {
-      const missed = oldest - this.#next
+    this.errorMessage.value = ''
+    this.#nextIndex ??= Math.max(oldest, newest + 1 - RECENT_INDEXES)
+    if (this.#nextIndex === 0) this.#nextIndex = oldest
+    else if (this.#nextIndex < oldest) {
+      const missed = oldest - this.#nextIndex
       this.missed.value += missed
-      this.#take({ id: this.#ids++, missed })
-      this.#next = oldest
+      this.#enqueue({ id: this.#nextId++, missed })
+      this.#nextIndex = oldest
     }
-    await follow(this.#cluster, this.#path, {
-      from: this.#next,
+    await followKeys(this.#cluster, this.#path, {
+      from: this.#nextIndex,
       signal,
       onConnection,
       onEvent: (event) => {
-        if (!signal.aborted) this.#see(event, newest)
+        if (!signal.aborted) this.#handleEvent(event, newest)
       },
-      // Asks what there is, notes what is missing, and goes on from there.
-      onGap: () => this.#begin(),
+      // Restarting fetches the history range again, records the gap, and continues after it.
+      onGap: () => this.#start(),
     })
   }
 
-  /** @param newest Of the events that had happened before anybody asked. */
-  #see(event: KeyEvent, newest: number): void {
+  /** @param newest The store index when the watch started. Events up to it are past events. */
+  #handleEvent(event: KeyEvent, newest: number): void {
     const { modifiedIndex } = event.node
     const isPast = modifiedIndex <= newest
-    this.#next = modifiedIndex + 1
-    this.#take({ id: this.#ids++, event, ms: isPast ? timeOf(event) : Date.now() })
-    if (!isPast) this.#room = Number.POSITIVE_INFINITY
-    else if (--this.#room <= 0) this.halt('full')
+    this.#nextIndex = modifiedIndex + 1
+    this.#enqueue({ id: this.#nextId++, event, ms: isPast ? timeOf(event) : Date.now() })
+    if (!isPast) this.#capacity = Number.POSITIVE_INFINITY
+    else if (--this.#capacity <= 0) this.pause('full')
   }
 
-  #take(entry: Entry): void {
-    this.#waiting.push(entry)
-    if (this.#waiting.length >= ENTRIES_MAX) this.#show()
-    else if (this.#waiting.length === 1) this.#frame = requestAnimationFrame(() => this.#show())
+  #enqueue(entry: LiveEntry): void {
+    this.#pending.push(entry)
+    if (this.#pending.length >= ENTRIES_MAX) this.#flush()
+    else if (this.#pending.length === 1) this.#frame = requestAnimationFrame(() => this.#flush())
   }
 
-  #show(): void {
+  #flush(): void {
     cancelAnimationFrame(this.#frame)
-    if (this.#waiting.length === 0) return
-    this.log.add(this.#waiting)
-    this.#waiting = []
+    if (this.#pending.length === 0) return
+    this.log.add(this.#pending)
+    this.#pending = []
     this.version.value += 1
   }
 }

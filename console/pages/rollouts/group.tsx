@@ -1,14 +1,17 @@
-/** One group: its versions, why it has stopped, and its copies. Those that need a look come first. */
+/**
+ * The card for one rollout group: its versions, the reason if it has stopped, and its instances (called copies in the UI). Instances with
+ * problems come first.
+ */
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { Version } from '../../../src/rollout/records.ts'
 import { type ParticipantStatus, progressText, type RolloutStatus, shortId } from '../../../src/rollout/status.ts'
-import { moment, UNKNOWN, whole } from '../../format.ts'
+import { formatDateTime, formatInteger, UNKNOWN } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
 
 const COPIES_SHOWN_MAX = 200
 const PHASE_TONES = { done: 'good', rolling: 'look', stopped: 'bad' } as const
-/** In the order of the table. */
+/** The CSS class for each state. The table lists the states in this order. */
 const TONES: Readonly<Record<ParticipantStatus['state'], string>> = {
   refused: 'bad',
   failing: 'bad',
@@ -78,7 +81,7 @@ export function GroupCard({ status }: { readonly status: RolloutStatus }) {
       </table>
       {copies.length > COPIES_SHOWN_MAX && (
         <p class="quiet">
-          And {whole(copies.length - COPIES_SHOWN_MAX)} more.{' '}
+          And {formatInteger(copies.length - COPIES_SHOWN_MAX)} more.{' '}
           <code>{commandLine(['muster', 'rollout', 'status', group])}</code> lists all.
         </p>
       )}
@@ -94,7 +97,7 @@ function VersionRow({ title, version: { id, change } }: { readonly title: string
         <code>{shortId(id)}</code>
         {change?.note !== undefined && <q>{change.note}</q>}
         {change?.author !== undefined && <span class="quiet">by {change.author}</span>}
-        {change?.time !== undefined && <time class="quiet">{moment(change.time)}</time>}
+        {change?.time !== undefined && <time class="quiet">{formatDateTime(change.time)}</time>}
       </dd>
     </>
   )

@@ -1,27 +1,27 @@
-/** A command line, ready to be copied. */
+/** Shows a command line with a button that copies it. */
 import { useSignal } from '@preact/signals'
 import { Fragment } from 'preact'
 import { useRef } from 'preact/hooks'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 
-export function Command({ words }: { readonly words: readonly string[] }) {
+export function CopyableCommand({ words }: { readonly words: readonly string[] }) {
   const text = useRef<HTMLElement>(null)
-  const said = useSignal('')
+  const statusText = useSignal('')
   const copy = async (): Promise<void> => {
     try {
       await navigator.clipboard.writeText(commandLine(words))
-      said.value = 'Copied'
+      statusText.value = 'Copied'
     } catch {
-      // Browsers keep the clipboard from pages without TLS; what is selected can be copied by hand.
+      // The clipboard API is unavailable without TLS, so select the text for the user to copy.
       if (text.current !== null) getSelection()?.selectAllChildren(text.current)
-      said.value = 'Selected: copy it with Ctrl+C'
+      statusText.value = 'Selected: copy it with Ctrl+C'
     }
   }
   return (
     <div class="command">
       <code ref={text}>
         {words.map((word, at) => (
-          // A line may end between words and not within an option.
+          // Each argument gets its own span, so that lines wrap only between arguments.
           <Fragment key={at}>
             {at > 0 && ' '}
             <span>{commandLine([word])}</span>
@@ -32,7 +32,7 @@ export function Command({ words }: { readonly words: readonly string[] }) {
         Copy
       </button>
       <span class="quiet" role="status">
-        {said.value}
+        {statusText.value}
       </span>
     </div>
   )

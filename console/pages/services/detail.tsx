@@ -1,28 +1,28 @@
-/** One instance: all that its record says, and draining it. */
+/** The detail panel of a service instance, with the fields of its record and the drain controls. */
 
 import { drainDirectory } from '../../../src/catalog/drain.ts'
-import { duration, moment, whole } from '../../format.ts'
-import { mayWrite } from '../../me.ts'
+import { formatDateTime, formatDuration, formatInteger } from '../../format.ts'
+import { mayWrite } from '../../permissions.ts'
 import { hrefOf } from '../../state.ts'
-import { Side } from '../live/side.tsx'
-import { Drain } from './drain.tsx'
-import type { Instance } from './registry.ts'
+import { SidePanel } from '../live/side-panel.tsx'
+import { DrainControls } from './drain.tsx'
+import type { InstanceView } from './registry.ts'
 
-export interface DetailProps {
-  /** Names of the directory of services. */
+export interface InstanceDetailProps {
+  /** The path segments of the directory that holds the services. */
   readonly directory: readonly string[]
-  readonly instance: Instance
-  /** False: it was there when somebody chose it. */
-  readonly isThere: boolean
+  readonly instance: InstanceView
+  /** False if the instance has been deregistered since it was selected. */
+  readonly isRegistered: boolean
   readonly onClose: () => void
 }
 
-export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
+export function InstanceDetail({ directory, instance, isRegistered, onClose }: InstanceDetailProps) {
   const { name, id, address, status, since, tags, attrs, weight, priority, proto, ttl, agent, text } = instance
   const service = [...directory, ...name.split('/')]
   return (
-    <Side title={id} onClose={onClose}>
-      {!isThere && <p class="tag bad">no longer registered</p>}
+    <SidePanel title={id} onClose={onClose}>
+      {!isRegistered && <p class="tag bad">no longer registered</p>}
       <dl>
         <dt>Service</dt>
         <dd>{name}</dd>
@@ -33,8 +33,8 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
         </dd>
         <dt>Status</dt>
         <dd>
-          <Status status={status} />
-          {since !== '' && ` since ${moment(since)}`}
+          <StatusTag status={status} />
+          {since !== '' && ` since ${formatDateTime(since)}`}
         </dd>
         {instance.check !== undefined && (
           <>
@@ -79,7 +79,7 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
             {ttl > 0 && (
               <>
                 <dt>Time to live</dt>
-                <dd>{duration(ttl)} after the last heartbeat</dd>
+                <dd>{formatDuration(ttl)} after the last heartbeat</dd>
               </>
             )}
           </>
@@ -87,21 +87,23 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
       </dl>
       {/* Only muster's agents write a TTL into the record. */}
       {ttl > 0 && mayWrite(`${drainDirectory(`/${directory.join('/')}`, instance.name)}/${instance.id}`) && (
-        <Drain prefix={`/${directory.join('/')}`} instance={instance} />
+        <DrainControls prefix={`/${directory.join('/')}`} instance={instance} />
       )}
       {!instance.hasRecord && <p class="quiet">This instance has only an address. No health check reports on it.</p>}
       <p class="links">
         <a href={hrefOf('keys', [...service, ...(status === 'passing' || status === 'warning' ? [id] : [])])}>Keys</a>
         <a href={hrefOf('live', service)}>Events</a>
       </p>
-    </Side>
+    </SidePanel>
   )
 }
 
 const COLOURS = { passing: 'good', warning: 'look', critical: 'bad', draining: '' } as const
 
-export function Status({ status, count }: Pick<Instance, 'status'> & { readonly count?: number }) {
+export function StatusTag({ status, count }: Pick<InstanceView, 'status'> & { readonly count?: number }) {
   return (
-    <span class={`tag health ${COLOURS[status]}`}>{count === undefined ? status : `${whole(count)} ${status}`}</span>
+    <span class={`tag health ${COLOURS[status]}`}>
+      {count === undefined ? status : `${formatInteger(count)} ${status}`}
+    </span>
   )
 }

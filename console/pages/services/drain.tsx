@@ -3,60 +3,67 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { drainDirectory, LOCAL_DRAIN } from '../../../src/catalog/drain.ts'
 import { REASON_CHARS_MAX } from '../../../src/catalog/record.ts'
-import { ApiError } from '../../api/http.ts'
+import { HttpApiError } from '../../api/http.ts'
 import { deleteKey, getKey, putKey } from '../../api/keys.ts'
-import { Code, failureOf, messageOf } from '../../api/messages.ts'
+import { describeError, describeWriteFailure, V2ErrorCode } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster } from '../../state.ts'
-import { Command } from './command.tsx'
-import type { Instance } from './registry.ts'
+import { CopyableCommand } from './command.tsx'
+import type { InstanceView } from './registry.ts'
 
 export interface DrainProps {
-  /** Clean path of all services. */
+  /** The normalized path of the directory that holds the services. */
   readonly prefix: string
-  readonly instance: Instance
+  readonly instance: InstanceView
 }
 
-export function Drain({ prefix, instance }: DrainProps) {
+export function DrainControls({ prefix, instance }: DrainProps) {
   const { name, id, status, reason } = instance
   const key = `${drainDirectory(prefix, name)}/${id}`
-  /** Whether the store holds a drain; undefined: not known. The record says so only once the agent has followed. */
-  const isStored = useSignal<boolean | undefined>(undefined)
+  /**
+   * Whether the store has a drain key for the instance, or undefined if unknown. The instance's record reflects it only after the agent has
+   * reacted.
+   */
+  const hasDrainKey = useSignal<boolean | undefined>(undefined)
   const isBusy = useSignal(false)
   const problem = useSignal('')
-  /** Counts what was asked of the store, so that an old answer does not overwrite a newer one. */
-  const turns = useSignal(0)
+  /** Numbers the requests, so that an old response does not overwrite a newer one. */
+  const requestCount = useSignal(0)
 
-  const ask = async (work: Promise<unknown>, isThenStored: boolean, explain = messageOf): Promise<void> => {
-    const turn = ++turns.value
+  const trackRequest = async (
+    request: Promise<unknown>,
+    hasKeyOnSuccess: boolean,
+    explain = describeError,
+  ): Promise<void> => {
+    const requestId = ++requestCount.value
     try {
-      await work
-      if (turn === turns.value) isStored.value = isThenStored
+      await request
+      if (requestId === requestCount.value) hasDrainKey.value = hasKeyOnSuccess
     } catch (error) {
-      if (!(error instanceof ApiError && error.code === Code.notFound)) problem.value = explain(error)
-      else if (turn === turns.value) isStored.value = false
+      if (!(error instanceof HttpApiError && error.code === V2ErrorCode.notFound)) problem.value = explain(error)
+      else if (requestId === requestCount.value) hasDrainKey.value = false
     }
   }
-  const change = async (work: Promise<unknown>, isThenStored: boolean): Promise<void> => {
+  const applyChange = async (request: Promise<unknown>, hasKeyOnSuccess: boolean): Promise<void> => {
     problem.value = ''
     isBusy.value = true
-    await ask(work, isThenStored, failureOf)
+    await trackRequest(request, hasKeyOnSuccess, describeWriteFailure)
     isBusy.value = false
   }
   useEffect(() => {
-    if (!isBusy.value) void ask(getKey(cluster.value, key, { quorum: 'true' }), true)
+    if (!isBusy.value) void trackRequest(getKey(cluster.value, key, { quorum: 'true' }), true)
   }, [key, status, reason])
   const drain = (event: SubmitEvent): void => {
     event.preventDefault()
     const value = String(new FormData(event.currentTarget as HTMLFormElement).get('reason'))
-    void change(putKey(cluster.value, key, { value }), true)
+    void applyChange(putKey(cluster.value, key, { value }), true)
   }
 
   return (
     <>
       <h3>Draining</h3>
       {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-      {isStored.value === true && (
+      {hasDrainKey.value === true && (
         <>
           <p role="status">
             {status === 'draining'
@@ -66,14 +73,14 @@ export function Drain({ prefix, instance }: DrainProps) {
           <button
             type="button"
             disabled={isBusy.value}
-            onClick={() => change(deleteKey(cluster.value, key, {}), false)}
+            onClick={() => applyChange(deleteKey(cluster.value, key, {}), false)}
           >
             Put back into service
           </button>
         </>
       )}
-      {isStored.value === false && reason === LOCAL_DRAIN && <LocalDrain instance={instance} />}
-      {isStored.value === false && reason !== LOCAL_DRAIN && (
+      {hasDrainKey.value === false && reason === LOCAL_DRAIN && <LocalDrainNotice instance={instance} />}
+      {hasDrainKey.value === false && reason !== LOCAL_DRAIN && (
         <form class="bar" onSubmit={drain}>
           <label class="grows">
             Reason
@@ -88,7 +95,7 @@ export function Drain({ prefix, instance }: DrainProps) {
   )
 }
 
-function LocalDrain({ instance: { name, id, agent } }: { readonly instance: Instance }) {
+function LocalDrainNotice({ instance: { name, id, agent } }: { readonly instance: InstanceView }) {
   const names = [name, id].some((word) => word.startsWith('-')) ? ['--', name, id] : [name, id]
   return (
     <>
@@ -96,7 +103,7 @@ function LocalDrain({ instance: { name, id, agent } }: { readonly instance: Inst
         It was drained locally, so it must be put back there. Run this {agent === '' ? 'there' : `on ${agent}`}, as the
         agent's user:
       </p>
-      <Command words={['muster', 'agent', 'undrain', ...names]} />
+      <CopyableCommand words={['muster', 'agent', 'undrain', ...names]} />
     </>
   )
 }

@@ -1,33 +1,35 @@
-/** The lines of the list: each service, and below it its instances where it is open or something is sought. Pure. */
-import type { Instance, Service } from './registry.ts'
+/** Builds the lines of the service list: each service, followed by its instances if it is expanded or a search is active. */
+import type { InstanceView, ServiceView } from './registry.ts'
 
-export type Line =
-  | { readonly kind: 'service'; readonly service: Service; readonly isOpen: boolean }
-  | { readonly kind: 'instance'; readonly service: Service; readonly instance: Instance }
-  /** In the place of the instances of a service that has none. */
-  | { readonly kind: 'nobody'; readonly service: Service }
+export type ServiceListLine =
+  | { readonly kind: 'service'; readonly service: ServiceView; readonly isOpen: boolean }
+  | { readonly kind: 'instance'; readonly service: ServiceView; readonly instance: InstanceView }
+  /** A placeholder for a service that has no instances. */
+  | { readonly kind: 'empty'; readonly service: ServiceView }
 
 /**
- * @param sought Words, all of which have to be found in a service's name or in an instance's id, address, state, tags and attributes.
- * @param isOpen asked where nothing is sought.
+ * @param query Search words. Each must occur in the service's name or in an instance's id, address, status, tags or attributes.
+ * @param isOpen Whether a service is expanded. Used only without a query.
  */
 export function linesOf(
-  services: readonly Service[],
-  sought: string,
+  services: readonly ServiceView[],
+  query: string,
   isOpen: (name: string) => boolean,
-): readonly Line[] {
-  const words = sought.toLowerCase().split(/\s+/).filter(Boolean)
-  const lines: Line[] = []
+): readonly ServiceListLine[] {
+  const words = query.toLowerCase().split(/\s+/).filter(Boolean)
+  const lines: ServiceListLine[] = []
   for (const service of services) {
     const name = service.name.toLowerCase()
-    const others = words.filter((word) => !name.includes(word))
-    const found = service.instances.filter(({ searched }) => others.every((word) => searched.includes(word)))
-    if (found.length === 0 && others.length > 0) continue
-    const opened = words.length > 0 || isOpen(service.name)
-    lines.push({ kind: 'service', service, isOpen: opened })
-    if (!opened) continue
+    const remainingWords = words.filter((word) => !name.includes(word))
+    const found = service.instances.filter(({ searchText }) =>
+      remainingWords.every((word) => searchText.includes(word)),
+    )
+    if (found.length === 0 && remainingWords.length > 0) continue
+    const isExpanded = words.length > 0 || isOpen(service.name)
+    lines.push({ kind: 'service', service, isOpen: isExpanded })
+    if (!isExpanded) continue
     for (const instance of found) lines.push({ kind: 'instance', service, instance })
-    if (found.length === 0) lines.push({ kind: 'nobody', service })
+    if (found.length === 0) lines.push({ kind: 'empty', service })
   }
   return lines
 }

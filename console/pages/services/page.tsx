@@ -1,63 +1,63 @@
-/** Who is registered, in which state, and who came and went. */
+/** The Services page, which shows the registered instances, their status, and recent registrations and deregistrations. */
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
 import { Notice } from '../../parts/notice.tsx'
-import { Rows, wideRowHeight } from '../../parts/rows.tsx'
-import { useWatch } from '../../parts/stale.tsx'
-import { cluster, hrefOf, logins, rest } from '../../state.ts'
-import { Command } from './command.tsx'
-import { Detail } from './detail.tsx'
-import { Feed } from './feed.ts'
+import { useWatchStatus } from '../../parts/stale.tsx'
+import { VirtualList, wideRowHeight } from '../../parts/virtual-list.tsx'
+import { cluster, hrefOf, loginVersion, routeSegments } from '../../state.ts'
+import { CopyableCommand } from './command.tsx'
+import { InstanceDetail } from './detail.tsx'
 import { LastHour } from './last-hour.tsx'
-import { type Line, linesOf } from './lines.ts'
-import { INSTANCES_MAX, type Instance, isDown, type Service } from './registry.ts'
+import { linesOf, type ServiceListLine } from './lines.ts'
+import { INSTANCES_MAX, type InstanceView, isDown, type ServiceView } from './registry.ts'
+import { RegistrySync } from './registry-sync.ts'
 import { CountTags, LineRow } from './row.tsx'
 
-/** Where `muster register` and the old registrator write. */
-const DIRECTORY = ['services']
-/** With so many instances or fewer all services begin open. */
-const OPEN_MAX = 100
+/** The directory that `muster register` and the original registrator write to. */
+const DEFAULT_DIRECTORY = ['services']
+/** With at most this many instances, all services start expanded. */
+const EXPANDED_INSTANCES_MAX = 100
 
 export function ServicesPage() {
-  const names = rest.value.filter((name) => name !== '')
-  // One empty name stands for the root.
-  const directory = rest.value.length === 0 ? DIRECTORY : names
-  return <Registered key={`${logins.value} /${directory.join('/')}`} directory={directory} />
+  const names = routeSegments.value.filter((name) => name !== '')
+  // A route with a single empty segment means the root directory.
+  const directory = routeSegments.value.length === 0 ? DEFAULT_DIRECTORY : names
+  return <ServiceBrowser key={`${loginVersion.value} /${directory.join('/')}`} directory={directory} />
 }
 
-function Registered({ directory }: { readonly directory: readonly string[] }) {
+function ServiceBrowser({ directory }: { readonly directory: readonly string[] }) {
   const path = `/${directory.join('/')}`
-  const feed = useMemo(() => new Feed(cluster.value, path), [path])
-  useEffect(() => () => feed.end(), [feed])
-  useWatch(feed.isConnected)
-  const sought = useSignal('')
-  /** Services that somebody opened or closed. */
+  const sync = useMemo(() => new RegistrySync(cluster.value, path), [path])
+  useEffect(() => () => sync.close(), [sync])
+  useWatchStatus(sync.isConnected)
+  const query = useSignal('')
+  /** The services that the user has toggled from the default state. */
   const toggled = useSignal<ReadonlySet<string>>(new Set())
-  const chosen = useSignal<Instance | undefined>(undefined)
-  const isLoaded = feed.version.value > 0
-  const { services } = feed.registry
+  const selected = useSignal<InstanceView | undefined>(undefined)
+  const isLoaded = sync.version.value > 0
+  const { services } = sync.registry
   const count = services.reduce((sum, { instances }) => sum + instances.length, 0)
-  // Decided once: a list that opens or closes by itself would be a nuisance.
-  const opensAll = useMemo(() => count <= OPEN_MAX, [isLoaded])
-  const lines = linesOf(services, sought.value, (name) => toggled.value.has(name) !== opensAll)
-  const present = chosen.value && instanceIn(services, chosen.value)
+  // Decided once after loading, so that the list does not expand or collapse by itself.
+  const isExpandedByDefault = useMemo(() => count <= EXPANDED_INSTANCES_MAX, [isLoaded])
+  const lines = linesOf(services, query.value, (name) => toggled.value.has(name) !== isExpandedByDefault)
+  const current = selected.value && findInstance(services, selected.value)
   const first = services[0]?.name
   useEffect(() => {
-    if (first !== undefined && chosen.value === undefined) feed.focus(first)
-  }, [feed, first])
+    if (first !== undefined && selected.value === undefined) sync.focus(first)
+  }, [sync, first])
 
-  const choose = (line: Line): void => {
+  const choose = (line: ServiceListLine): void => {
     const { service } = line
-    feed.focus(service.name)
-    if (line.kind === 'instance') chosen.value = line.instance
-    else if (sought.value === '') toggled.value = withToggled(toggled.value, service.name)
+    sync.focus(service.name)
+    if (line.kind === 'instance') selected.value = line.instance
+    else if (query.value === '') toggled.value = withToggled(toggled.value, service.name)
   }
   return (
     <>
       <div class="bar">
         <h1>Services</h1>
-        <p class="sums grows">{isLoaded && count > 0 && <Sums services={services} />}</p>
+        <p class="sums grows">{isLoaded && count > 0 && <Totals services={services} />}</p>
       </div>
       <div class="bar">
         <label class="grows">
@@ -65,35 +65,35 @@ function Registered({ directory }: { readonly directory: readonly string[] }) {
           <input
             type="search"
             placeholder="Name, address, tag or status"
-            value={sought.value}
+            value={query.value}
             onInput={({ currentTarget }) => {
-              sought.value = currentTarget.value
+              query.value = currentTarget.value
             }}
           />
         </label>
         <DirectoryField path={path} />
       </div>
-      <Notices feed={feed} />
+      <Notices sync={sync} />
       {isLoaded && services.length === 0 ? (
-        <Nobody directory={directory} />
+        <NoServicesNotice directory={directory} />
       ) : (
         <div class="split">
           <div class="list">
             {lines.length === 0 ? (
-              <p class="quiet">{emptyText(feed)}</p>
+              <p class="quiet">{emptyText(sync)}</p>
             ) : (
-              <Rows
+              <VirtualList
                 count={lines.length}
                 height={wideRowHeight()}
                 label="Services"
                 row={(at) => {
-                  const line = lines[at] as Line
+                  const line = lines[at] as ServiceListLine
                   const { name } = line.service
                   return (
                     <LineRow
                       key={`${line.kind} ${name}\n${line.kind === 'instance' ? line.instance.id : ''}`}
                       line={line}
-                      isChosen={line.kind === 'instance' && line.instance === present}
+                      isChosen={line.kind === 'instance' && line.instance === current}
                       keysHref={hrefOf('keys', [...directory, ...name.split('/')])}
                       pageHref={path === '/services' ? hrefOf('service', name.split('/')) : undefined}
                       onChoose={choose}
@@ -103,16 +103,16 @@ function Registered({ directory }: { readonly directory: readonly string[] }) {
               />
             )}
           </div>
-          {chosen.value === undefined ? (
-            isLoaded && <LastHour turns={feed.turnover.lastHour} isCut={(feed.history?.oldest ?? 1) > 1} />
+          {selected.value === undefined ? (
+            isLoaded && <LastHour events={sync.registrations.lastHour} isTruncated={(sync.history?.oldest ?? 1) > 1} />
           ) : (
-            <Detail
-              key={`${chosen.value.name}\n${chosen.value.id}`}
+            <InstanceDetail
+              key={`${selected.value.name}\n${selected.value.id}`}
               directory={directory}
-              instance={present ?? chosen.value}
-              isThere={present !== undefined}
+              instance={current ?? selected.value}
+              isRegistered={current !== undefined}
               onClose={() => {
-                chosen.value = undefined
+                selected.value = undefined
               }}
             />
           )}
@@ -122,7 +122,7 @@ function Registered({ directory }: { readonly directory: readonly string[] }) {
   )
 }
 
-function Sums({ services }: { readonly services: readonly Service[] }) {
+function Totals({ services }: { readonly services: readonly ServiceView[] }) {
   const counts = { passing: 0, warning: 0, critical: 0, draining: 0 }
   for (const service of services) {
     for (const status of ['passing', 'warning', 'critical', 'draining'] as const) {
@@ -139,17 +139,17 @@ function Sums({ services }: { readonly services: readonly Service[] }) {
   )
 }
 
-function Notices({ feed }: { readonly feed: Feed }) {
-  feed.version.value
+function Notices({ sync }: { readonly sync: RegistrySync }) {
+  sync.version.value
   return (
     <>
-      {feed.refusal.value !== '' && <Notice kind="bad">{feed.refusal.value}</Notice>}
-      {feed.isWithoutRecords.value && (
+      {sync.errorMessage.value !== '' && <Notice kind="bad">{sync.errorMessage.value}</Notice>}
+      {sync.areRecordsDenied.value && (
         <Notice kind="look">
           Your user can read addresses but not instance records, so status, tags and weights are missing.
         </Notice>
       )}
-      {feed.registry.isFull && (
+      {sync.registry.isFull && (
         <Notice kind="look">
           There are more than {INSTANCES_MAX.toLocaleString('en')} instances, and the rest are not shown. Open a
           subdirectory.
@@ -162,8 +162,8 @@ function Notices({ feed }: { readonly feed: Feed }) {
 function DirectoryField({ path }: { readonly path: string }) {
   const open = (event: SubmitEvent): void => {
     event.preventDefault()
-    const given = String(new FormData(event.currentTarget as HTMLFormElement).get('directory'))
-    const names = given.split('/').filter((name) => name !== '')
+    const input = String(new FormData(event.currentTarget as HTMLFormElement).get('directory'))
+    const names = input.split('/').filter((name) => name !== '')
     location.hash = hrefOf('services', names.length === 0 ? [''] : names)
   }
   return (
@@ -176,22 +176,22 @@ function DirectoryField({ path }: { readonly path: string }) {
   )
 }
 
-/** An empty list says how to fill it. */
-function Nobody({ directory }: { readonly directory: readonly string[] }) {
+/** Shown when there are no services. It explains how to register one. */
+function NoServicesNotice({ directory }: { readonly directory: readonly string[] }) {
   const path = `/${directory.join('/')}`
-  const isUsual = path === `/${DIRECTORY.join('/')}`
-  const isHere = /^(127\.0\.0\.1|localhost):2379$/.test(location.host) || cluster.value.base !== '/'
+  const isDefaultPrefix = path === `/${DEFAULT_DIRECTORY.join('/')}`
+  const isDefaultEndpoint = /^(127\.0\.0\.1|localhost):2379$/.test(location.host) || cluster.value.base !== '/'
   const words = [
     'muster',
-    ...(isHere ? [] : ['--endpoints', location.origin]),
+    ...(isDefaultEndpoint ? [] : ['--endpoints', location.origin]),
     ...['register', 'web', '--port', '8080'],
-    ...(isUsual ? [] : ['--prefix', path]),
+    ...(isDefaultPrefix ? [] : ['--prefix', path]),
   ]
   return (
     <div class="card nobody">
       <h2>No services are registered below {path}</h2>
       <p>This command registers a service called web for as long as it runs:</p>
-      <Command words={words} />
+      <CopyableCommand words={words} />
       <p class="quiet">
         It appears here automatically. To see services under another prefix, enter it as the directory.
       </p>
@@ -199,12 +199,12 @@ function Nobody({ directory }: { readonly directory: readonly string[] }) {
   )
 }
 
-function emptyText({ refusal, version }: Feed): string {
-  if (refusal.value !== '') return ''
+function emptyText({ errorMessage, version }: RegistrySync): string {
+  if (errorMessage.value !== '') return ''
   return version.value === 0 ? 'Loading…' : 'No service or instance matches.'
 }
 
-function instanceIn(services: readonly Service[], { name, id }: Instance): Instance | undefined {
+function findInstance(services: readonly ServiceView[], { name, id }: InstanceView): InstanceView | undefined {
   return services.find((service) => service.name === name)?.instances.find((instance) => instance.id === id)
 }
 

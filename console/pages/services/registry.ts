@@ -1,8 +1,8 @@
 /**
- * All instances of all services, as the store tells of them.
+ * The console's in-memory view of all services and instances.
  *
- * Owns: which service and which instance a key belongs to, and the counts by state. How an address and a record make one instance is what
- * `muster discover` says, by the same code. Leaves to others: asking and following (`feed.ts`).
+ * It maps keys to services and instances, and counts instances by status. It combines an address and a record into an instance with the
+ * same code as `muster discover`. `registry-sync.ts` feeds it from the store.
  */
 import {
   META_NAME,
@@ -12,88 +12,90 @@ import {
 } from '../../../src/catalog/layouts/services.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import type { InstanceStatus, ServiceInstance } from '../../../src/catalog/record.ts'
-import type { KeyEvent, Node } from '../../api/keys.ts'
+import type { KeyEvent, KeyNode } from '../../api/keys.ts'
 
-/** More are left out, and the page says so. */
+/** Instances beyond this number are omitted, and the page shows a notice. */
 export const INSTANCES_MAX = 100_000
 
 export const WORST_FIRST: readonly InstanceStatus[] = ['critical', 'warning', 'draining', 'passing']
 
-export interface Instance extends ServiceInstance {
+export interface InstanceView extends ServiceInstance {
   /** `host:port`. */
   readonly address: string
-  /** Whether there is more than an address: the old registrator writes nothing else. */
+  /** Whether the instance has more data than an address. The original registrator writes only the address. */
   readonly hasRecord: boolean
-  /** What a search looks at, in small letters. */
-  readonly searched: string
+  /** The lower-case text that a search matches against. */
+  readonly searchText: string
 }
 
-export type Counts = Readonly<Record<InstanceStatus, number>>
+export type StatusCounts = Readonly<Record<InstanceStatus, number>>
 
-export interface Service {
+export interface ServiceView {
   readonly name: string
-  /** The worst first, then by id. */
-  readonly instances: readonly Instance[]
-  readonly counts: Counts
+  /** Sorted by status, worst first, and then by id. */
+  readonly instances: readonly InstanceView[]
+  readonly counts: StatusCounts
 }
 
-/** Keys of one service, by id. */
-export interface ServiceKeys {
+/** The values of one service's address keys and record keys, by instance id. */
+export interface ServiceKeyValues {
   readonly addresses: Map<string, string>
   readonly records: Map<string, string>
 }
 
-interface Entry extends ServiceKeys {
-  readonly instances: Map<string, Instance>
-  /** Of the store, for which the records are known. An answer that was on its way meanwhile may be older. */
+interface ServiceState extends ServiceKeyValues {
+  readonly instances: Map<string, InstanceView>
+  /** The store index up to which the records are current. It is used to reject older responses that were still in flight. */
   recordsIndex: number
-  /** Undefined: something has changed since. */
-  shown: Service | undefined
+  /** The cached view of the service. Undefined after a change. */
+  cachedView: ServiceView | undefined
 }
 
-export class Registry {
+export class ServiceRegistry {
   readonly #directory: string
-  readonly #services = new Map<string, Entry>()
+  readonly #services = new Map<string, ServiceState>()
   #count = 0
   #isFull = false
 
-  /** @param directory Clean path of all services. */
+  /** @param directory The normalized path of the directory that holds the services. */
   constructor(directory: string) {
     this.#directory = directory
   }
 
-  /** Whether some were left out. */
+  /** Whether instances were omitted because of `INSTANCES_MAX`. */
   get isFull(): boolean {
     return this.#isFull
   }
 
-  /** The worst first, then by name. */
-  get services(): readonly Service[] {
-    // A directory whose keys are something else holds no service.
+  /** All services, sorted by status, worst first, and then by name. */
+  get services(): readonly ServiceView[] {
+    // Skip directories whose keys are not service instances.
     const entries = [...this.#services].filter(
       ([, { addresses, records, instances }]) => instances.size > 0 || addresses.size === 0 || records.size > 0,
     )
     const services = entries.map(([name, entry]) => {
-      entry.shown ??= show(name, entry)
-      return entry.shown
+      entry.cachedView ??= toServiceView(name, entry)
+      return entry.cachedView
     })
     return services.sort((one, other) => rankOf(one) - rankOf(other) || (one.name < other.name ? -1 : 1))
   }
 
-  /** Takes over everything that a reading found. */
-  load(services: ReadonlyMap<string, ServiceKeys>): void {
+  /** Adds all services from a listing. */
+  load(services: ReadonlyMap<string, ServiceKeyValues>): void {
     for (const [name, { addresses, records }] of services) {
-      const entry = this.#entryOf(name)
+      const entry = this.#getOrCreate(name)
       for (const [id, value] of addresses) entry.addresses.set(id, value)
       for (const [id, value] of records) entry.records.set(id, value)
       for (const id of new Set([...addresses.keys(), ...records.keys()])) this.#refresh(name, entry, id)
     }
   }
 
-  /** Records of a service, all that there were at an index. @returns false when newer ones are known: nothing was taken. */
+  /**
+   * Replaces all records of a service with those read at `index`. @returns false, with nothing changed, if newer records are already known.
+   */
   setRecords(name: string, records: ReadonlyMap<string, string>, index: number): boolean {
     if (records.size === 0 && !this.#services.has(name)) return true
-    const entry = this.#entryOf(name)
+    const entry = this.#getOrCreate(name)
     if (index < entry.recordsIndex) return false
     for (const id of [...entry.records.keys()]) if (!records.has(id)) this.setRecord(name, id, undefined, index)
     for (const [id, value] of records) if (entry.records.get(id) !== value) this.setRecord(name, id, value, index)
@@ -101,32 +103,32 @@ export class Registry {
     return true
   }
 
-  /** @param index at which it became so. */
+  /** @param index The store index of the change. */
   setRecord(name: string, id: string, value: string | undefined, index: number): void {
-    const entry = this.#entryOf(name)
+    const entry = this.#getOrCreate(name)
     entry.recordsIndex = index
     if (value === undefined) entry.records.delete(id)
     else entry.records.set(id, value)
     this.#refresh(name, entry, id.endsWith(UNCONFIRMED_SUFFIX) ? id.slice(0, -UNCONFIRMED_SUFFIX.length) : id)
   }
 
-  /** Takes an event from below the directory. @returns the service whose instances have changed with it. */
+  /** Applies an event from below the directory. @returns The name of the service whose instances changed, if any. */
   apply({ action, node, prevNode }: KeyEvent): string | undefined {
-    const isGone = action === 'expire' || action === 'delete' || action === 'compareAndDelete'
-    const isDirectory = node.dir === true || (isGone && prevNode?.dir === true)
+    const isRemoved = action === 'expire' || action === 'delete' || action === 'compareAndDelete'
+    const isDirectory = node.dir === true || (isRemoved && prevNode?.dir === true)
     if (isDirectory) {
-      if (isGone) this.#remove(node.key)
+      if (isRemoved) this.#remove(node.key)
       else {
-        const name = nameBelow(this.#directory, node.key) ?? ''
-        if (name !== '') this.#entryOf(name)
+        const name = relativeName(this.#directory, node.key) ?? ''
+        if (name !== '') this.#getOrCreate(name)
       }
       return undefined
     }
-    const place = placeOf(this.#directory, node.key)
-    if (place === undefined) return undefined
-    const { name, id } = place
-    const entry = this.#entryOf(name)
-    const value = isGone ? undefined : (node.value ?? '')
+    const parsed = parseInstanceKey(this.#directory, node.key)
+    if (parsed === undefined) return undefined
+    const { name, id } = parsed
+    const entry = this.#getOrCreate(name)
+    const value = isRemoved ? undefined : (node.value ?? '')
     if (entry.addresses.get(id) === value) return undefined
     if (value === undefined) entry.addresses.delete(id)
     else entry.addresses.set(id, value)
@@ -134,10 +136,10 @@ export class Registry {
     return name
   }
 
-  /** @param key Of a directory that is gone, with all that was in it. */
+  /** @param key A directory that was removed with all its contents. */
   #remove(key: string): void {
     const isAll = key === this.#directory || this.#directory.startsWith(`${key}/`)
-    const name = nameBelow(this.#directory, key)
+    const name = relativeName(this.#directory, key)
     for (const [other, { instances }] of [...this.#services]) {
       if (!isAll && other !== name && !other.startsWith(`${name}/`)) continue
       this.#services.delete(other)
@@ -145,35 +147,35 @@ export class Registry {
     }
   }
 
-  #entryOf(name: string): Entry {
-    const known = this.#services.get(name)
-    if (known !== undefined) return known
-    const entry: Entry = {
+  #getOrCreate(name: string): ServiceState {
+    const existing = this.#services.get(name)
+    if (existing !== undefined) return existing
+    const entry: ServiceState = {
       addresses: new Map(),
       records: new Map(),
       instances: new Map(),
       recordsIndex: 0,
-      shown: undefined,
+      cachedView: undefined,
     }
     this.#services.set(name, entry)
-    // What was an empty directory holds services, and is none.
+    // A parent directory that was listed as an empty service now contains services, so it is no longer a service itself.
     for (let slash = name.lastIndexOf('/'); slash > 0; slash = name.lastIndexOf('/', slash - 1)) {
-      const above = this.#services.get(name.slice(0, slash))
-      if (above?.addresses.size === 0 && above.records.size === 0) this.#services.delete(name.slice(0, slash))
+      const parent = this.#services.get(name.slice(0, slash))
+      if (parent?.addresses.size === 0 && parent.records.size === 0) this.#services.delete(name.slice(0, slash))
     }
     return entry
   }
 
-  #refresh(name: string, entry: Entry, id: string): void {
+  #refresh(name: string, entry: ServiceState, id: string): void {
     const value = entry.addresses.get(id)
     const record = entry.records.get(id)
     const instance = withUnconfirmedMark(
       readInstance(name, id, value, record),
       entry.records.get(id + UNCONFIRMED_SUFFIX),
     )
-    entry.shown = undefined
-    const wasThere = entry.instances.delete(id)
-    if (wasThere) this.#count -= 1
+    entry.cachedView = undefined
+    const existed = entry.instances.delete(id)
+    if (existed) this.#count -= 1
     if (instance === undefined) return
     if (this.#count >= INSTANCES_MAX) {
       this.#isFull = true
@@ -183,58 +185,64 @@ export class Registry {
     const address = formatAddress(instance)
     const hasRecord = record !== undefined || value?.startsWith('{') === true
     const attributes = Object.entries(instance.attrs).map(([key, text]) => `${key}=${text}`)
-    const searched = [id, address, instance.status, ...instance.tags, ...attributes].join('\n').toLowerCase()
-    entry.instances.set(id, { ...instance, address, hasRecord, searched })
+    const searchText = [id, address, instance.status, ...instance.tags, ...attributes].join('\n').toLowerCase()
+    entry.instances.set(id, { ...instance, address, hasRecord, searchText })
   }
 }
 
-/** Services in a listing, with their records where it shows hidden keys. A directory with nothing in it is one whose instances are gone. */
-export function servicesIn(directory: string, root: Node): ReadonlyMap<string, ServiceKeys> {
-  const services = new Map<string, ServiceKeys>()
+/**
+ * Extracts the services from a listing, with their records if it includes hidden keys. An empty directory counts as a service without
+ * instances.
+ */
+export function servicesIn(directory: string, root: KeyNode): ReadonlyMap<string, ServiceKeyValues> {
+  const services = new Map<string, ServiceKeyValues>()
   const pending = [root]
   for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
     const addresses = new Map<string, string>()
     let records: Map<string, string> | undefined
-    let isAbove = false
+    let hasSubdirectories = false
     for (const child of node.nodes ?? []) {
       const last = child.key.slice(child.key.lastIndexOf('/') + 1)
       if (last === META_NAME) records = valuesOf(child)
       else if (last.startsWith('_')) continue
       else if (child.dir !== true) addresses.set(last, child.value ?? '')
       else {
-        isAbove = true
+        hasSubdirectories = true
         pending.push(child)
       }
     }
-    const name = nameBelow(directory, node.key)
+    const name = relativeName(directory, node.key)
     if (name === undefined || name === '') continue
-    if (addresses.size > 0 || records !== undefined || !isAbove)
+    if (addresses.size > 0 || records !== undefined || !hasSubdirectories)
       services.set(name, { addresses, records: records ?? new Map() })
   }
   return services
 }
 
-/** Values of the keys that stand directly in a directory, by their last names. */
-export function valuesOf({ nodes = [] }: Node): Map<string, string> {
+/** The values of a directory's direct children, keyed by their last path segment. */
+export function valuesOf({ nodes = [] }: KeyNode): Map<string, string> {
   return new Map(nodes.map(({ key, value = '' }) => [key.slice(key.lastIndexOf('/') + 1), value]))
 }
 
-/** Where a key stands below a directory: empty for the directory itself, undefined when it stands elsewhere or is hidden. */
-export function nameBelow(directory: string, key: string): string | undefined {
+/** The path of a key relative to a directory. Empty for the directory itself, and undefined if the key is outside it or hidden. */
+export function relativeName(directory: string, key: string): string | undefined {
   if (key === directory) return ''
-  const above = directory === '/' ? '/' : `${directory}/`
-  const name = key.startsWith(above) ? key.slice(above.length) : undefined
+  const parent = directory === '/' ? '/' : `${directory}/`
+  const name = key.startsWith(parent) ? key.slice(parent.length) : undefined
   return name === undefined || name.startsWith('_') || name.includes('/_') ? undefined : name
 }
 
-/** The service and the id for which a key stands. */
-export function placeOf(directory: string, key: string): { readonly name: string; readonly id: string } | undefined {
-  const path = nameBelow(directory, key) ?? ''
+/** Splits an address key into the service name and the instance id. */
+export function parseInstanceKey(
+  directory: string,
+  key: string,
+): { readonly name: string; readonly id: string } | undefined {
+  const path = relativeName(directory, key) ?? ''
   const slash = path.lastIndexOf('/')
   return slash <= 0 ? undefined : { name: path.slice(0, slash), id: path.slice(slash + 1) }
 }
 
-function show(name: string, { instances }: Entry): Service {
+function toServiceView(name: string, { instances }: ServiceState): ServiceView {
   const counts = { passing: 0, warning: 0, critical: 0, draining: 0 }
   for (const { status } of instances.values()) counts[status] += 1
   const sorted = [...instances.values()].sort(
@@ -243,11 +251,11 @@ function show(name: string, { instances }: Entry): Service {
   return { name, instances: sorted, counts }
 }
 
-/** Whether no instance gets traffic. One with a warning still does. */
-export function isDown({ counts }: Service): boolean {
+/** Whether no instance gets traffic. An instance with a warning still gets traffic. */
+export function isDown({ counts }: ServiceView): boolean {
   return counts.passing + counts.warning === 0
 }
 
-function rankOf(service: Service): number {
+function rankOf(service: ServiceView): number {
   return isDown(service) ? -1 : WORST_FIRST.findIndex((status) => service.counts[status] > 0)
 }

@@ -1,23 +1,23 @@
-/** One line of the list: a service with its counts, or an instance. */
+/** The rows of the service list. A row shows either a service with its status counts, or an instance. */
 
-import { moment } from '../../format.ts'
-import { Status } from './detail.tsx'
-import type { Line } from './lines.ts'
-import { type Counts, type Instance, WORST_FIRST } from './registry.ts'
+import { formatDateTime } from '../../format.ts'
+import { StatusTag } from './detail.tsx'
+import type { ServiceListLine } from './lines.ts'
+import { type InstanceView, type StatusCounts, WORST_FIRST } from './registry.ts'
 
 export interface LineRowProps {
-  readonly line: Line
+  readonly line: ServiceListLine
   readonly isChosen: boolean
-  /** Where the keys of its service are. */
+  /** The link to the service's directory on the Keys page. */
   readonly keysHref: string
-  /** The page of its service. Undefined: it has none, since it is not below /services. */
+  /** The link to the service's page. Undefined for a service outside /services, which has no page. */
   readonly pageHref: string | undefined
-  readonly onChoose: (line: Line) => void
+  readonly onChoose: (line: ServiceListLine) => void
 }
 
 export function LineRow({ line, isChosen, keysHref, pageHref, onChoose }: LineRowProps) {
   const choose = (): void => onChoose(line)
-  if (line.kind === 'nobody') {
+  if (line.kind === 'empty') {
     return (
       <li class="row nobody-left">
         <span>
@@ -46,7 +46,7 @@ export function LineRow({ line, isChosen, keysHref, pageHref, onChoose }: LineRo
 }
 
 interface InstanceRowProps {
-  readonly instance: Instance
+  readonly instance: InstanceView
   readonly isChosen: boolean
   readonly onChoose: () => void
 }
@@ -56,28 +56,28 @@ export function InstanceRow({ instance, isChosen, onChoose }: InstanceRowProps) 
   return (
     <li>
       <button type="button" class="instance" aria-pressed={isChosen} onClick={onChoose}>
-        <Status status={status} />
+        <StatusTag status={status} />
         <span class="id">{id}</span>
         <code>{address}</code>
         <span class="labels" title={reason}>
           {reason ?? tags.join(', ')}
         </span>
         <time class="since" title="In this status since">
-          {since !== '' && moment(since)}
+          {since !== '' && formatDateTime(since)}
         </time>
       </button>
     </li>
   )
 }
 
-export function CountTags({ counts }: { readonly counts: Counts }) {
+export function CountTags({ counts }: { readonly counts: StatusCounts }) {
   const present = WORST_FIRST.filter((status) => counts[status] > 0)
   if (present.length === 0) return <span class="tag health bad">no instances</span>
   return (
     <>
       {counts.passing + counts.warning === 0 && <span class="tag health bad">none passing</span>}
       {present.map((status) => (
-        <Status key={status} status={status} count={counts[status]} />
+        <StatusTag key={status} status={status} count={counts[status]} />
       ))}
     </>
   )

@@ -1,20 +1,20 @@
-/** A dialog that changes something: it stays open with a sentence while the cluster refuses, and closes when it is done. */
+/** A form dialog that submits a change. It closes on success, and stays open with an error message on failure. */
 
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
-import { failureOf } from '../../api/messages.ts'
+import { describeWriteFailure } from '../../api/messages.ts'
 import { closeDialog, Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
-import { SAVES } from '../../shortcuts.ts'
+import { SAVE_SHORTCUT_PROPS } from '../../shortcuts.ts'
 
 export interface FormDialogProps {
   readonly title: string
-  /** On the button that does it. */
+  /** The label of the submit button. */
   readonly action: string
   readonly isDanger?: boolean
-  /** Does it. What it throws is shown. */
+  /** Applies the change. An error that it throws is shown in the dialog. */
   readonly submit: (fields: FormData) => Promise<void>
-  /** Called when it was closed. */
+  /** Called when the dialog has closed. */
   readonly onClose: () => void
   readonly children: ComponentChildren
 }
@@ -32,7 +32,7 @@ export function FormDialog({ title, action, isDanger = false, submit, onClose, c
       await submit(new FormData(form))
       closeDialog(form)
     } catch (error) {
-      problem.value = failureOf(error)
+      problem.value = describeWriteFailure(error)
     } finally {
       isBusy.value = false
     }
@@ -45,7 +45,7 @@ export function FormDialog({ title, action, isDanger = false, submit, onClose, c
         <DialogButtons
           class={isDanger ? 'danger' : 'main'}
           disabled={isBusy.value}
-          {...(action === 'Save' || action === 'Create' ? SAVES : {})}
+          {...(action === 'Save' || action === 'Create' ? SAVE_SHORTCUT_PROPS : {})}
         >
           {action}
         </DialogButtons>
@@ -57,15 +57,15 @@ export function FormDialog({ title, action, isDanger = false, submit, onClose, c
 export interface NewPasswordProps {
   readonly label: string
   readonly isRequired: boolean
-  /** Whose it is, for the browser's store of passwords; undefined: that is typed in the same form. */
-  readonly of?: string
+  /** The user name for the browser's password manager. Omit it if the name is typed in the same form. */
+  readonly userName?: string
 }
 
-/** A new password, twice: a slip of the finger would lock its user out. Its fields are `password` and `again`. */
-export function NewPassword({ label, isRequired, of }: NewPasswordProps) {
+/** The fields `password` and `again` for entering a new password twice, since a typo would lock the user out. */
+export function NewPassword({ label, isRequired, userName }: NewPasswordProps) {
   return (
     <>
-      {of !== undefined && <input hidden autocomplete="username" value={of} readOnly />}
+      {userName !== undefined && <input hidden autocomplete="username" value={userName} readOnly />}
       <label>
         {label} <input name="password" type="password" autocomplete="new-password" required={isRequired} />
       </label>
@@ -76,8 +76,8 @@ export function NewPassword({ label, isRequired, of }: NewPasswordProps) {
   )
 }
 
-/** @returns what was typed twice; empty: nothing. @throws Error when the two differ. */
-export function passwordIn(fields: FormData): string {
+/** @returns The new password, or an empty string if none was typed. @throws Error when the two fields differ. */
+export function readPassword(fields: FormData): string {
   const password = String(fields.get('password') ?? '')
   if (password !== String(fields.get('again') ?? '')) throw new Error('The two passwords differ.')
   return password

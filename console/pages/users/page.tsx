@@ -1,85 +1,87 @@
 /**
- * Users and roles, to those who may see them; to others, who they are.
+ * The Users page. Administrators see users, roles and tokens, and other users see only their own login.
  *
- * Owns: reading them, again after each change and whenever the tab comes back into sight: the API has no watch for them.
+ * The API has no watch for this data, so it is reloaded after each change and whenever the tab becomes visible.
  */
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
 import { TOKEN_PATTERN } from '../../../src/api.ts'
-import { ApiError, loginOf } from '../../api/http.ts'
+import { HttpApiError, loginOf } from '../../api/http.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale } from '../../parts/stale.tsx'
-import { cluster, isReadOnly, logIn, logins, user } from '../../state.ts'
-import { type Book, changeOwnPassword, readBook } from './book.ts'
-import { FormDialog, NewPassword, passwordIn } from './form-dialog.tsx'
-import { OnOff } from './on-off.tsx'
+import { cluster, isReadOnly, logIn, loginVersion, user } from '../../state.ts'
+import { type AuthState, changeOwnPassword, readAuthState } from './auth-api.ts'
+import { AuthSwitch } from './auth-switch.tsx'
+import { FormDialog, NewPassword, readPassword } from './form-dialog.tsx'
 import { PathCheck } from './path-check.tsx'
 import { Roles } from './roles.tsx'
 import { Tokens } from './tokens.tsx'
 import { Users } from './users.tsx'
 
-type Seen = { readonly book: Book } | { readonly problem: string } | 'not allowed' | undefined
+type LoadState = { readonly book: AuthState } | { readonly problem: string } | 'not allowed' | undefined
 
 export function UsersPage() {
-  const seen = useSignal<Seen>(undefined)
-  const look = useSignal(0)
-  const again = (): void => {
-    look.value += 1
+  const loadState = useSignal<LoadState>(undefined)
+  const reloadCount = useSignal(0)
+  const reload = (): void => {
+    reloadCount.value += 1
   }
   useEffect(() => {
-    const end = new AbortController()
-    readBook(cluster.value, end.signal).then(
-      (book) => {
-        seen.value = { book }
+    const abortController = new AbortController()
+    readAuthState(cluster.value, abortController.signal).then(
+      (auth) => {
+        loadState.value = { book: auth }
       },
       (error: unknown) => {
-        if (end.signal.aborted) return
-        const isRefused = error instanceof ApiError && error.status === 401
-        seen.value = isRefused ? 'not allowed' : { problem: error instanceof Error ? error.message : String(error) }
+        if (abortController.signal.aborted) return
+        const isRefused = error instanceof HttpApiError && error.status === 401
+        loadState.value = isRefused
+          ? 'not allowed'
+          : { problem: error instanceof Error ? error.message : String(error) }
       },
     )
-    return () => end.abort()
-  }, [look.value, logins.value])
+    return () => abortController.abort()
+  }, [reloadCount.value, loginVersion.value])
   useEffect(() => {
-    const lookWhenSeen = (): void => {
-      if (document.visibilityState === 'visible') again()
+    const reloadIfVisible = (): void => {
+      if (document.visibilityState === 'visible') reload()
     }
-    document.addEventListener('visibilitychange', lookWhenSeen)
-    return () => document.removeEventListener('visibilitychange', lookWhenSeen)
+    document.addEventListener('visibilitychange', reloadIfVisible)
+    return () => document.removeEventListener('visibilitychange', reloadIfVisible)
   }, [])
-  // Others may have changed them while this member was cut off.
+  // Reload when the member is healthy again, because users and roles may have changed while it was cut off.
   const wasStale = useRef(false)
   useEffect(() => {
-    if (wasStale.current && !isStale.value) again()
+    if (wasStale.current && !isStale.value) reload()
     wasStale.current = isStale.value
   }, [isStale.value])
-  const now = seen.value
+  const current = loadState.value
   return (
     <>
       <h1>Users</h1>
-      {now === 'not allowed' && <NotAllowed />}
-      {typeof now === 'object' && 'problem' in now && (
+      {current === 'not allowed' && <NotAllowed />}
+      {typeof current === 'object' && 'problem' in current && (
         <Notice kind="bad">
           <div class="people-switch">
-            {now.problem}
-            <button type="button" onClick={again}>
+            {current.problem}
+            <button type="button" onClick={reload}>
               Retry
             </button>
           </div>
         </Notice>
       )}
-      {typeof now === 'object' && 'book' in now && (
+      {typeof current === 'object' && 'book' in current && (
         <>
-          <OnOff book={now.book} onChange={again} />
+          <AuthSwitch auth={current.book} onChange={reload} />
           <div class="people">
             <div class="column">
-              <Users book={now.book} onChange={again} />
-              {now.book.tokens !== undefined && <Tokens tokens={now.book.tokens} onChange={again} />}
+              <Users auth={current.book} onChange={reload} />
+              {current.book.tokens !== undefined && <Tokens tokens={current.book.tokens} onChange={reload} />}
             </div>
             <div class="column">
-              <Roles book={now.book} onChange={again} />
-              <PathCheck book={now.book} />
+              <Roles auth={current.book} onChange={reload} />
+              <PathCheck auth={current.book} />
             </div>
           </div>
         </>
@@ -104,15 +106,15 @@ function NotAllowed() {
   )
 }
 
-/** Not for a login by token, which the member would refuse. */
+/** The button for changing one's own password. It is hidden for a token login, for which the member would refuse the change. */
 function OwnPassword({ name }: { readonly name: string }) {
   const isOpen = useSignal(false)
-  const show = (shows: boolean) => () => {
-    isOpen.value = shows
+  const show = (isShown: boolean) => () => {
+    isOpen.value = isShown
   }
   if (isReadOnly.value || TOKEN_PATTERN.test(loginOf(cluster.value)?.slice(name.length + 1) ?? '')) return null
   const submit = async (fields: FormData): Promise<void> => {
-    const password = passwordIn(fields)
+    const password = readPassword(fields)
     await changeOwnPassword(cluster.value, password)
     logIn(`${name}:${password}`)
   }
@@ -123,7 +125,7 @@ function OwnPassword({ name }: { readonly name: string }) {
       </button>
       {isOpen.value && (
         <FormDialog title="Change your password" action="Save" submit={submit} onClose={show(false)}>
-          <NewPassword label="New password" isRequired of={name} />
+          <NewPassword label="New password" isRequired userName={name} />
         </FormDialog>
       )}
     </>

@@ -1,30 +1,38 @@
 /**
- * What somebody may do with a path, and why: the role and the pattern that allow it, or what is missing.
+ * A form that shows what a user may do with a path, and which role and pattern allow each operation.
  */
 import { useSignal } from '@preact/signals'
 import { useId } from 'preact/hooks'
 import { user as ownName } from '../../state.ts'
-import type { Book } from './book.ts'
-import { GUEST, type Question, type Reason, ROOT, type Role, reasonOfGuest, reasonOfUser } from './rights.ts'
+import {
+  type AccessQuery,
+  type ApiRole,
+  findGuestGrant,
+  findUserGrant,
+  GUEST,
+  type MatchingGrant,
+  ROOT,
+} from './access-check.ts'
+import type { AuthState } from './auth-api.ts'
 
-const QUESTIONS = [
-  { says: 'Read', write: false, recursive: false },
-  { says: 'List or watch recursively', write: false, recursive: true },
-  { says: 'Write or delete', write: true, recursive: false },
-  { says: 'Delete recursively', write: true, recursive: true },
+const OPERATIONS = [
+  { label: 'Read', write: false, recursive: false },
+  { label: 'List or watch recursively', write: false, recursive: true },
+  { label: 'Write or delete', write: true, recursive: false },
+  { label: 'Delete recursively', write: true, recursive: true },
 ] as const
 
-/** Names that the browser offers while one types. */
-const OFFERED_MAX = 200
+/** The maximum number of user names offered as autocomplete suggestions. */
+const SUGGESTIONS_MAX = 200
 
-export function PathCheck({ book }: { readonly book: Book }) {
+export function PathCheck({ auth }: { readonly auth: AuthState }) {
   const name = useSignal(ownName.peek() ?? '')
   const path = useSignal('')
   const listId = useId()
-  const user = book.users.find((each) => each.user === name.value)
+  const user = auth.users.find((each) => each.user === name.value)
   const isGuest = name.value === ''
   const key = `/${path.value.trim().replace(/^\/+/, '')}`
-  const roles = isGuest ? book.roles.filter(({ role }) => role === GUEST) : (user?.roles ?? [])
+  const roles = isGuest ? auth.roles.filter(({ role }) => role === GUEST) : (user?.roles ?? [])
   return (
     <section class="card check" aria-label="Check permissions">
       <div class="head">
@@ -45,7 +53,7 @@ export function PathCheck({ book }: { readonly book: Book }) {
             }}
           />
           <datalist id={listId}>
-            {book.users.slice(0, OFFERED_MAX).map((each) => (
+            {auth.users.slice(0, SUGGESTIONS_MAX).map((each) => (
               <option key={each.user} value={each.user} />
             ))}
           </datalist>
@@ -68,9 +76,9 @@ export function PathCheck({ book }: { readonly book: Book }) {
         {path.value === '' && <p class="quiet">Type a path to see which role allows what.</p>}
         {path.value !== '' && !isGuest && user === undefined && <p>There is no user {name.value}.</p>}
         {path.value !== '' && (isGuest || user !== undefined) && (
-          <Answers roles={roles} isGuest={isGuest} name={name.value} at={key} />
+          <CheckResults roles={roles} isGuest={isGuest} name={name.value} path={key} />
         )}
-        {path.value !== '' && !book.isOn && (
+        {path.value !== '' && !auth.isEnabled && (
           <p class="quiet">Authentication is disabled, so these permissions are not enforced.</p>
         )}
       </div>
@@ -78,41 +86,39 @@ export function PathCheck({ book }: { readonly book: Book }) {
   )
 }
 
-interface AnswersProps {
-  readonly roles: readonly Role[]
+interface CheckResultsProps {
+  readonly roles: readonly ApiRole[]
   readonly isGuest: boolean
   readonly name: string
-  readonly at: string
+  readonly path: string
 }
 
-function Answers({ roles, isGuest, name, at }: AnswersProps) {
-  const reasonOf = (question: Question): Reason | undefined =>
-    isGuest ? reasonOfGuest(roles[0], question) : reasonOfUser(roles, question)
-  const answers = QUESTIONS.map(({ says, ...question }) => ({
-    says,
-    reason: reasonOf({ ...question, key: at }),
-    below: at.endsWith('/') ? undefined : reasonOf({ ...question, key: `${at}/` }),
+function CheckResults({ roles, isGuest, name, path }: CheckResultsProps) {
+  const findGrant = (request: AccessQuery): MatchingGrant | undefined =>
+    isGuest ? findGuestGrant(roles[0], request) : findUserGrant(roles, request)
+  const results = OPERATIONS.map(({ label, ...request }) => ({
+    says: label,
+    grant: findGrant({ ...request, key: path }),
+    below: path.endsWith('/') ? undefined : findGrant({ ...request, key: `${path}/` }),
   }))
   return (
     <>
       <table>
         <tbody>
-          {answers.map(({ says, reason, below }) => (
-            <tr key={says}>
-              <th scope="row">{says}</th>
+          {results.map(({ says: label, grant, below }) => (
+            <tr key={label}>
+              <th scope="row">{label}</th>
               <td>
-                <span class={`tag ${reason === undefined ? 'bad' : 'good'}`}>
-                  {reason === undefined ? 'no' : 'yes'}
-                </span>
+                <span class={`tag ${grant === undefined ? 'bad' : 'good'}`}>{grant === undefined ? 'no' : 'yes'}</span>
               </td>
               <td>
-                {reason !== undefined && <Allowed reason={reason} />}
-                {reason === undefined && below !== undefined && (
+                {grant !== undefined && <GrantedBy grant={grant} />}
+                {grant === undefined && below !== undefined && (
                   <>
                     only keys below it: <code>{below.pattern}</code>
                   </>
                 )}
-                {reason === undefined && below === undefined && (
+                {grant === undefined && below === undefined && (
                   <span class="quiet">
                     {isGuest ? 'the role guest does not allow it' : `no role of ${name} allows it`}
                   </span>
@@ -122,16 +128,16 @@ function Answers({ roles, isGuest, name, at }: AnswersProps) {
           ))}
         </tbody>
       </table>
-      {answers.some(({ reason, below }) => reason === undefined && below !== undefined) && (
+      {results.some(({ grant, below }) => grant === undefined && below !== undefined) && (
         <p class="quiet">
-          To list the keys below it, request <code>{at}/</code> with the trailing slash.
+          To list the keys below it, request <code>{path}/</code> with the trailing slash.
         </p>
       )}
     </>
   )
 }
 
-function Allowed({ reason: { role, pattern } }: { readonly reason: Reason }) {
+function GrantedBy({ grant: { role, pattern } }: { readonly grant: MatchingGrant }) {
   if (role === ROOT) return <>the role root may do everything</>
   return (
     <>

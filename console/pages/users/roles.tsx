@@ -1,29 +1,29 @@
 /**
- * The roles of a cluster with their patterns: the table, and the dialogs that make, change and delete one.
+ * The table of roles with their patterns, and the dialogs that create, edit and delete a role.
  */
 import { cluster } from '../../state.ts'
-import { useAsked } from './asked.ts'
-import { type Book, changeRole, makeRole, type Rights, remove } from './book.ts'
+import { type ApiRole, GUEST, type PatternList, ROOT } from './access-check.ts'
+import { type AuthState, addRole, changeRole, deleteUserOrRole, type RolePatterns } from './auth-api.ts'
 import { FormDialog } from './form-dialog.tsx'
-import { GUEST, type Patterns, ROOT, type Role } from './rights.ts'
 import { Table } from './table.tsx'
+import { useTableDialog } from './use-table-dialog.ts'
 import type { SectionProps } from './users.tsx'
 
-export function Roles({ book, onChange }: SectionProps) {
-  const { now, ask, close } = useAsked<Role>(onChange)
+export function Roles({ auth, onChange }: SectionProps) {
+  const { dialog, ask: open, close } = useTableDialog<ApiRole>(onChange)
   return (
     <>
       <Table
         title="Roles"
         noun="role"
         columns={['Name', READ, WRITE]}
-        items={book.roles}
+        items={auth.roles}
         nameOf={({ role }) => role}
         empty="There are no roles yet."
-        onAdd={() => ask({ what: 'new' })}
-        onChange={(role) => ask({ what: 'change', entry: role })}
-        onDelete={(role) => ask({ what: 'delete', entry: role })}
-        isFixed={({ role }) => (role === ROOT ? 'wholly' : 'no')}
+        onAdd={() => open({ kind: 'new' })}
+        onChange={(role) => open({ kind: 'change', entry: role })}
+        onDelete={(role) => open({ kind: 'delete', entry: role })}
+        protectionOf={({ role }) => (role === ROOT ? 'readOnly' : 'none')}
         row={(role) => (
           <>
             <th scope="row">
@@ -35,27 +35,27 @@ export function Roles({ book, onChange }: SectionProps) {
           </>
         )}
       />
-      {now?.what === 'new' && <NewRole book={book} onClose={close} />}
-      {now?.what === 'change' && <ChangeRole role={now.entry} onClose={close} />}
-      {now?.what === 'delete' && <DeleteRole role={now.entry} book={book} onClose={close} />}
+      {dialog?.kind === 'new' && <NewRole auth={auth} onClose={close} />}
+      {dialog?.kind === 'change' && <ChangeRole role={dialog.entry} onClose={close} />}
+      {dialog?.kind === 'delete' && <DeleteRole role={dialog.entry} auth={auth} onClose={close} />}
     </>
   )
 }
 
 const READ = 'May read'
 const WRITE = 'May write'
-/** Patterns in a cell; the dialog has all of them. */
+/** The maximum number of patterns shown in a cell. The edit dialog shows all of them. */
 const PATTERNS_SHOWN_MAX = 8
 
 interface PatternCellProps {
   readonly column: string
-  readonly role: Role
-  readonly patterns: Patterns
+  readonly role: ApiRole
+  readonly patterns: PatternList
 }
 
 function PatternCell({ column, role, patterns }: PatternCellProps) {
   const all = patterns ?? []
-  // Where there is no room for columns the cell says which it is of.
+  // On narrow screens without columns, `data-column` labels the cell.
   return (
     <td data-column={`${column} `}>
       {role.role === ROOT && 'everything'}
@@ -71,12 +71,12 @@ function PatternCell({ column, role, patterns }: PatternCellProps) {
   )
 }
 
-function NewRole({ book, onClose }: { readonly book: Book; readonly onClose: () => void }) {
+function NewRole({ auth, onClose }: { readonly auth: AuthState; readonly onClose: () => void }) {
   const submit = async (fields: FormData): Promise<void> => {
     const name = String(fields.get('name')).trim()
     if (name.includes('/')) throw new Error('A name cannot contain "/".')
-    if (book.roles.some(({ role }) => role === name)) throw new Error(`The role ${name} already exists.`)
-    await makeRole(cluster.value, name, rightsIn(fields, []))
+    if (auth.roles.some(({ role }) => role === name)) throw new Error(`The role ${name} already exists.`)
+    await addRole(cluster.value, name, readPatterns(fields, []))
   }
   return (
     <FormDialog title="New role" action="Create" submit={submit} onClose={onClose}>
@@ -88,10 +88,10 @@ function NewRole({ book, onClose }: { readonly book: Book; readonly onClose: () 
   )
 }
 
-function ChangeRole({ role, onClose }: { readonly role: Role; readonly onClose: () => void }) {
+function ChangeRole({ role, onClose }: { readonly role: ApiRole; readonly onClose: () => void }) {
   const { read, write } = role.permissions.kv
   const submit = (fields: FormData): Promise<void> =>
-    changeRole(cluster.value, role, rightsIn(fields, [...(read ?? []), ...(write ?? [])]))
+    changeRole(cluster.value, role, readPatterns(fields, [...(read ?? []), ...(write ?? [])]))
   return (
     <FormDialog title={`Edit the role ${role.role}`} action="Save" submit={submit} onClose={onClose}>
       <PatternFields read={read ?? []} write={write ?? []} />
@@ -100,19 +100,19 @@ function ChangeRole({ role, onClose }: { readonly role: Role; readonly onClose: 
 }
 
 interface DeleteProps {
-  readonly role: Role
-  readonly book: Book
+  readonly role: ApiRole
+  readonly auth: AuthState
   readonly onClose: () => void
 }
 
-function DeleteRole({ role: { role }, book, onClose }: DeleteProps) {
-  const holders = book.users.filter((user) => user.roles.some((own) => own.role === role)).length
+function DeleteRole({ role: { role }, auth, onClose }: DeleteProps) {
+  const holders = auth.users.filter((user) => user.roles.some((own) => own.role === role)).length
   return (
     <FormDialog
       title={`Delete the role ${role}?`}
       action="Delete"
       isDanger
-      submit={() => remove(cluster.value, 'roles', role)}
+      submit={() => deleteUserOrRole(cluster.value, 'roles', role)}
       onClose={onClose}
     >
       <p>
@@ -124,7 +124,7 @@ function DeleteRole({ role: { role }, book, onClose }: DeleteProps) {
   )
 }
 
-function PatternFields({ read, write }: Rights) {
+function PatternFields({ read, write }: RolePatterns) {
   const field = { rows: 4, autocapitalize: 'none', spellcheck: false, class: 'patterns' } as const
   return (
     <>
@@ -142,13 +142,13 @@ function PatternFields({ read, write }: Rights) {
   )
 }
 
-/** @param known those that the role has: they may be as they are. @throws Error for one that could cover nothing. */
-function rightsIn(fields: FormData, known: readonly string[]): Rights {
+/** @param known The role's existing patterns, which are accepted without validation. @throws Error if a new pattern cannot match any key. */
+function readPatterns(fields: FormData, known: readonly string[]): RolePatterns {
   const listOf = (name: string): readonly string[] => {
     const lines = String(fields.get(name)).split('\n')
     const patterns = [...new Set(lines.map((line) => line.trim()).filter((line) => line !== ''))]
-    const wrong = patterns.find((pattern) => !/^(\/|\*$)/.test(pattern) && !known.includes(pattern))
-    if (wrong !== undefined) throw new Error(`"${wrong}" matches nothing: paths begin with "/".`)
+    const invalid = patterns.find((pattern) => !/^(\/|\*$)/.test(pattern) && !known.includes(pattern))
+    if (invalid !== undefined) throw new Error(`"${invalid}" matches nothing: paths begin with "/".`)
     return patterns
   }
   return { read: listOf('read'), write: listOf('write') }

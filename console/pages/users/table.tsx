@@ -1,36 +1,36 @@
-/** A table of users or roles, with a button for one more, buttons that change each, and a filter where there are many. */
+/** A table of users, roles or tokens, with buttons to add, edit and delete, and a filter for long lists. */
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { isReadOnly } from '../../state.ts'
 
-/** Rows that are in the page at a time; the filter finds the others. */
+/** The maximum number of rows rendered. The filter finds the others. */
 const ROWS_MAX = 100
-/** With fewer than this, eyes are faster than a filter. */
-const FILTERED_FROM = 12
+/** The filter is shown only from this many rows on. */
+const FILTER_ROWS_MIN = 12
 
 export interface TableProps<Item> {
   readonly title: string
-  /** One of them: `user`. */
+  /** The singular name of an item, such as `user`. */
   readonly noun: string
   readonly columns: readonly string[]
   readonly items: readonly Item[]
   readonly nameOf: (item: Item) => string
-  /** The cells of one. */
+  /** Renders the cells of one item. */
   readonly row: (item: Item) => ComponentChildren
   readonly empty: string
-  /** Missing: there is no such button. */
+  /** If a handler is omitted, its button is not shown. */
   readonly onAdd?: () => void
   readonly onChange?: (item: Item) => void
   readonly onDelete: (item: Item) => void
-  readonly deleteWord?: string
-  /** What cannot be done to one: it is built in, or needed. */
-  readonly isFixed: (item: Item) => 'no' | 'stays' | 'wholly'
+  readonly deleteLabel?: string
+  /** Whether an item is protected from deletion or from all changes, because it is required or built in. */
+  readonly protectionOf: (item: Item) => 'none' | 'undeletable' | 'readOnly'
 }
 
 export function Table<Item>(props: TableProps<Item>) {
-  const { title, noun, columns, items, nameOf, row, empty, onAdd, onChange, onDelete, isFixed } = props
-  const wanted = useSignal('')
-  const found = items.filter((item) => nameOf(item).toLowerCase().includes(wanted.value.toLowerCase()))
+  const { title, noun, columns, items, nameOf, row, empty, onAdd, onChange, onDelete, protectionOf } = props
+  const filterText = useSignal('')
+  const found = items.filter((item) => nameOf(item).toLowerCase().includes(filterText.value.toLowerCase()))
   const shown = found.slice(0, ROWS_MAX)
   return (
     <section class="card" aria-label={title}>
@@ -38,13 +38,13 @@ export function Table<Item>(props: TableProps<Item>) {
         <h2>
           {title} <span class="quiet">{items.length}</span>
         </h2>
-        {items.length >= FILTERED_FROM && (
+        {items.length >= FILTER_ROWS_MIN && (
           <input
             type="search"
             aria-label={`Filter ${title.toLowerCase()} by name`}
             placeholder="Filter"
             onInput={({ currentTarget }) => {
-              wanted.value = currentTarget.value
+              filterText.value = currentTarget.value
             }}
           />
         )}
@@ -74,13 +74,13 @@ export function Table<Item>(props: TableProps<Item>) {
                 {row(item)}
                 {!isReadOnly.value && (
                   <td class="acts">
-                    {isFixed(item) !== 'wholly' && onChange !== undefined && (
-                      <Act word="Edit" about={`the ${noun} ${nameOf(item)}`} run={() => onChange(item)} />
+                    {protectionOf(item) !== 'readOnly' && onChange !== undefined && (
+                      <RowButton label="Edit" subject={`the ${noun} ${nameOf(item)}`} run={() => onChange(item)} />
                     )}
-                    {isFixed(item) === 'no' && (
-                      <Act
-                        word={props.deleteWord ?? 'Delete'}
-                        about={`the ${noun} ${nameOf(item)}`}
+                    {protectionOf(item) === 'none' && (
+                      <RowButton
+                        label={props.deleteLabel ?? 'Delete'}
+                        subject={`the ${noun} ${nameOf(item)}`}
                         run={() => onDelete(item)}
                       />
                     )}
@@ -101,11 +101,19 @@ export function Table<Item>(props: TableProps<Item>) {
   )
 }
 
-/** @param about What screen readers hear behind the word, for the row is not in their sight. */
-function Act({ word, about, run }: { readonly word: string; readonly about: string; readonly run: () => void }) {
+/** @param subject Appended to the label for screen readers, whose users lack the context of the row. */
+function RowButton({
+  label,
+  subject,
+  run,
+}: {
+  readonly label: string
+  readonly subject: string
+  readonly run: () => void
+}) {
   return (
-    <button type="button" class="plain" aria-label={`${word} ${about}`} onClick={run}>
-      {word}
+    <button type="button" class="plain" aria-label={`${label} ${subject}`} onClick={run}>
+      {label}
     </button>
   )
 }

@@ -1,29 +1,29 @@
-/** The tokens of a cluster, those that expire first on top. They are made with the tool, which can write them to a file. */
+/** The table of a cluster's tokens, sorted by expiry. Tokens are created with the CLI, which can write them to a file. */
 import type { TokenJson } from '../../../src/api.ts'
-import { duration } from '../../format.ts'
+import { formatDuration } from '../../format.ts'
 import { cluster } from '../../state.ts'
-import { useAsked } from './asked.ts'
-import { revokeToken } from './book.ts'
+import { revokeToken } from './auth-api.ts'
 import { FormDialog } from './form-dialog.tsx'
 import { Table } from './table.tsx'
+import { useTableDialog } from './use-table-dialog.ts'
 
-/** A token with less time left is marked. */
-const SOON_MS = 7 * 86_400_000
+/** A token that expires within this time is highlighted. */
+const EXPIRY_WARNING_MS = 7 * 86_400_000
 
 export function Tokens({ tokens, onChange }: { readonly tokens: readonly TokenJson[]; readonly onChange: () => void }) {
-  const { now, ask, close } = useAsked<TokenJson>(onChange)
+  const { dialog, ask: open, close } = useTableDialog<TokenJson>(onChange)
   return (
     <>
       <Table
         title="Tokens"
         noun="token"
         columns={['User', 'Id', 'Expires']}
-        items={[...tokens].sort((one, other) => endOf(one) - endOf(other))}
+        items={[...tokens].sort((one, other) => expiresAtMs(one) - expiresAtMs(other))}
         nameOf={({ id, user }) => `${id} of ${user}`}
         empty="There are no tokens. muster token add makes one."
-        onDelete={(token) => ask({ what: 'delete', entry: token })}
-        deleteWord="Revoke"
-        isFixed={() => 'no'}
+        onDelete={(token) => open({ kind: 'delete', entry: token })}
+        deleteLabel="Revoke"
+        protectionOf={() => 'none'}
         row={(token) => (
           <>
             <th scope="row">
@@ -38,15 +38,15 @@ export function Tokens({ tokens, onChange }: { readonly tokens: readonly TokenJs
           </>
         )}
       />
-      {now?.what === 'delete' && (
+      {dialog?.kind === 'delete' && (
         <FormDialog
-          title={`Revoke this token of ${now.entry.user}?`}
+          title={`Revoke this token of ${dialog.entry.user}?`}
           action="Revoke"
           isDanger
-          submit={() => revokeToken(cluster.value, now.entry.id)}
+          submit={() => revokeToken(cluster.value, dialog.entry.id)}
           onClose={close}
         >
-          <p>Programs that use the token {now.entry.id} are refused from then on, and their watches end.</p>
+          <p>Programs that use the token {dialog.entry.id} are refused from then on, and their watches end.</p>
         </FormDialog>
       )}
     </>
@@ -55,18 +55,18 @@ export function Tokens({ tokens, onChange }: { readonly tokens: readonly TokenJs
 
 function Expiry({ token }: { readonly token: TokenJson }) {
   if (token.expiration === undefined) return <span class="quiet">never</span>
-  const leftMs = endOf(token) - Date.now()
+  const leftMs = expiresAtMs(token) - Date.now()
   return (
     <time
       dateTime={token.expiration}
       title={token.expiration}
-      class={`tag ${leftMs <= 0 ? 'bad' : leftMs < SOON_MS ? 'look' : ''}`}
+      class={`tag ${leftMs <= 0 ? 'bad' : leftMs < EXPIRY_WARNING_MS ? 'look' : ''}`}
     >
-      {leftMs <= 0 ? 'expired' : `in ${duration(Math.ceil(leftMs / 1000))}`}
+      {leftMs <= 0 ? 'expired' : `in ${formatDuration(Math.ceil(leftMs / 1000))}`}
     </time>
   )
 }
 
-function endOf({ expiration }: TokenJson): number {
+function expiresAtMs({ expiration }: TokenJson): number {
   return expiration === undefined ? Number.MAX_SAFE_INTEGER : Date.parse(expiration)
 }

@@ -1,34 +1,34 @@
 /**
- * The users of a cluster: the table, and the dialogs that make, change and delete one.
+ * The table of users, and the dialogs that create, edit and delete a user.
  */
 import { cluster, logIn, user as ownName } from '../../state.ts'
-import { useAsked } from './asked.ts'
-import { type Book, changeUser, makeUser, remove, roleNames, type User } from './book.ts'
-import { FormDialog, NewPassword, passwordIn } from './form-dialog.tsx'
-import { ROOT } from './rights.ts'
+import { ROOT } from './access-check.ts'
+import { type AuthState, changeUser, createUser, deleteUserOrRole, roleNames, type UserWithRoles } from './auth-api.ts'
+import { FormDialog, NewPassword, readPassword } from './form-dialog.tsx'
 import { Table } from './table.tsx'
+import { useTableDialog } from './use-table-dialog.ts'
 
 export interface SectionProps {
-  readonly book: Book
-  /** Something was changed. */
+  readonly auth: AuthState
+  /** Called after a change, so that the page reloads its data. */
   readonly onChange: () => void
 }
 
-export function Users({ book, onChange }: SectionProps) {
-  const { now, ask, close } = useAsked<User>(onChange)
+export function Users({ auth, onChange }: SectionProps) {
+  const { dialog, ask: open, close } = useTableDialog<UserWithRoles>(onChange)
   return (
     <>
       <Table
         title="Users"
         noun="user"
         columns={['Name', 'Roles']}
-        items={book.users}
+        items={auth.users}
         nameOf={({ user }) => user}
         empty="There are no users yet."
-        onAdd={() => ask({ what: 'new' })}
-        onChange={(user) => ask({ what: 'change', entry: user })}
-        onDelete={(user) => ask({ what: 'delete', entry: user })}
-        isFixed={({ user }) => (user === ROOT && book.isOn ? 'stays' : 'no')}
+        onAdd={() => open({ kind: 'new' })}
+        onChange={(user) => open({ kind: 'change', entry: user })}
+        onDelete={(user) => open({ kind: 'delete', entry: user })}
+        protectionOf={({ user }) => (user === ROOT && auth.isEnabled ? 'undeletable' : 'none')}
         row={(user) => (
           <>
             <th scope="row">
@@ -48,18 +48,18 @@ export function Users({ book, onChange }: SectionProps) {
           </>
         )}
       />
-      {now?.what === 'new' && <NewUser book={book} onClose={close} />}
-      {now?.what === 'change' && <ChangeUser book={book} user={now.entry} onClose={close} />}
-      {now?.what === 'delete' && <DeleteUser user={now.entry} onClose={close} />}
+      {dialog?.kind === 'new' && <NewUser auth={auth} onClose={close} />}
+      {dialog?.kind === 'change' && <ChangeUser book={auth} user={dialog.entry} onClose={close} />}
+      {dialog?.kind === 'delete' && <DeleteUser user={dialog.entry} onClose={close} />}
     </>
   )
 }
 
-function NewUser({ book, onClose }: { readonly book: Book; readonly onClose: () => void }) {
+function NewUser({ auth, onClose }: { readonly auth: AuthState; readonly onClose: () => void }) {
   const submit = async (fields: FormData): Promise<void> => {
     const name = String(fields.get('name')).trim()
     if (/[/:]/.test(name)) throw new Error('A name cannot contain "/" or ":".')
-    await makeUser(cluster.value, name, passwordIn(fields), fields.getAll('role').map(String))
+    await createUser(cluster.value, name, readPassword(fields), fields.getAll('role').map(String))
   }
   return (
     <FormDialog title="New user" action="Create" submit={submit} onClose={onClose}>
@@ -67,44 +67,44 @@ function NewUser({ book, onClose }: { readonly book: Book; readonly onClose: () 
         Name <input name="name" required autofocus autocomplete="off" autocapitalize="none" spellcheck={false} />
       </label>
       <NewPassword label="Password" isRequired />
-      <RoleChoice book={book} held={[]} />
+      <RoleCheckboxes auth={auth} held={[]} />
     </FormDialog>
   )
 }
 
-interface ChangeProps {
-  readonly book: Book
-  readonly user: User
+interface EditUserProps {
+  readonly book: AuthState
+  readonly user: UserWithRoles
   readonly onClose: () => void
 }
 
-function ChangeUser({ book, user, onClose }: ChangeProps) {
+function ChangeUser({ book: auth, user, onClose }: EditUserProps) {
   const held = user.roles.map(({ role }) => role)
   const submit = async (fields: FormData): Promise<void> => {
-    const wanted = new Set(fields.getAll('role').map(String))
-    // A box that cannot be changed is not in a form.
-    if (user.user === ROOT) wanted.add(ROOT)
-    const password = passwordIn(fields)
-    const grant = [...wanted].filter((role) => !held.includes(role))
-    const revoke = held.filter((role) => !wanted.has(role))
+    const selectedRoles = new Set(fields.getAll('role').map(String))
+    // A disabled checkbox is not included in the form data.
+    if (user.user === ROOT) selectedRoles.add(ROOT)
+    const password = readPassword(fields)
+    const grant = [...selectedRoles].filter((role) => !held.includes(role))
+    const revoke = held.filter((role) => !selectedRoles.has(role))
     await changeUser(cluster.value, user.user, { password, grant, revoke })
     if (password !== '' && user.user === ownName.value) logIn(`${user.user}:${password}`)
   }
   return (
     <FormDialog title={`Edit ${user.user}`} action="Save" submit={submit} onClose={onClose}>
-      <RoleChoice book={book} held={held} isRootUser={user.user === ROOT} />
-      <NewPassword label="New password (leave empty to keep it)" isRequired={false} of={user.user} />
+      <RoleCheckboxes auth={auth} held={held} isRootUser={user.user === ROOT} />
+      <NewPassword label="New password (leave empty to keep it)" isRequired={false} userName={user.user} />
     </FormDialog>
   )
 }
 
-function DeleteUser({ user: { user }, onClose }: Omit<ChangeProps, 'book'>) {
+function DeleteUser({ user: { user }, onClose }: Omit<EditUserProps, 'book'>) {
   return (
     <FormDialog
       title={`Delete ${user}?`}
       action="Delete"
       isDanger
-      submit={() => remove(cluster.value, 'users', user)}
+      submit={() => deleteUserOrRole(cluster.value, 'users', user)}
       onClose={onClose}
     >
       <p>
@@ -115,19 +115,19 @@ function DeleteUser({ user: { user }, onClose }: Omit<ChangeProps, 'book'>) {
   )
 }
 
-interface RoleChoiceProps {
-  readonly book: Book
+interface RoleCheckboxesProps {
+  readonly auth: AuthState
   readonly held: readonly string[]
-  /** The user root has the role root whatever is said. */
+  /** The user root always has the role root, so that checkbox is disabled. */
   readonly isRootUser?: boolean
 }
 
-/** Boxes for so many roles at most; those that the user holds are always among them. */
-const BOXES_MAX = 300
+/** The maximum number of role checkboxes. The user's current roles are always included. */
+const CHECKBOXES_MAX = 300
 
-function RoleChoice({ book, held, isRootUser = false }: RoleChoiceProps) {
-  const names = roleNames(book)
-  const shown = [...new Set([...held, ...names])].slice(0, Math.max(BOXES_MAX, held.length)).sort()
+function RoleCheckboxes({ auth, held, isRootUser = false }: RoleCheckboxesProps) {
+  const names = roleNames(auth)
+  const shown = [...new Set([...held, ...names])].slice(0, Math.max(CHECKBOXES_MAX, held.length)).sort()
   return (
     <fieldset class="boxes">
       <legend>Roles</legend>

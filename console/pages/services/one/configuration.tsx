@@ -1,10 +1,10 @@
-/** The keys at and below one path that a service follows. Each links to the page Keys, where it can be changed. */
-import type { Node } from '../../../api/keys.ts'
-import { whole } from '../../../format.ts'
+/** Shows the keys at and below one configuration path of a service. Each links to the Keys page, where it can be changed. */
+import type { KeyNode } from '../../../api/keys.ts'
+import { formatInteger } from '../../../format.ts'
 import { Masked } from '../../../parts/masked.tsx'
 import { hrefOf } from '../../../state.ts'
 import { namesOf } from '../../keys/paths.ts'
-import { useSubtree } from './reading.ts'
+import { useSubtree } from './use-subtree.ts'
 
 const KEYS_SHOWN_MAX = 100
 const VALUE_CHARS_MAX = 200
@@ -47,11 +47,13 @@ export function Configuration({ path }: { readonly path: string }) {
           ))}
         </tbody>
       </table>
-      {keys.length > KEYS_SHOWN_MAX && <p class="quiet">And {whole(keys.length - KEYS_SHOWN_MAX)} more keys.</p>}
+      {keys.length > KEYS_SHOWN_MAX && (
+        <p class="quiet">And {formatInteger(keys.length - KEYS_SHOWN_MAX)} more keys.</p>
+      )}
     </div>
   )
 }
 
-function keysIn(node: Node): readonly Node[] {
+function keysIn(node: KeyNode): readonly KeyNode[] {
   return node.dir === true ? (node.nodes ?? []).flatMap(keysIn) : [node]
 }

@@ -1,22 +1,22 @@
 /** The page of one service, `#/service/NAME`: its instances, its rollout and its configuration. */
 import { cohortsInListing, ROLLOUTS_DIR } from '../../../../src/rollout/records.ts'
 import { statusesOf } from '../../../../src/rollout/status.ts'
-import { rest } from '../../../state.ts'
+import { routeSegments } from '../../../state.ts'
 import { GroupCard } from '../../rollouts/group.tsx'
 import { Configuration } from './configuration.tsx'
 import { Instances } from './instances.tsx'
-import { useSubtree } from './reading.ts'
+import { useSubtree } from './use-subtree.ts'
 
-/** Further paths have only their link in the rollout's card. */
+/** Further paths appear only as links in the rollout's card. */
 const PATHS_SHOWN_MAX = 8
 
 export function ServicePage() {
-  const name = rest.value.filter(Boolean).join('/')
-  return name === '' ? <p>Choose a service on the page Services.</p> : <Service key={name} name={name} />
+  const name = routeSegments.value.filter(Boolean).join('/')
+  return name === '' ? <p>Choose a service on the page Services.</p> : <ServiceOverview key={name} name={name} />
 }
 
-function Service({ name }: { readonly name: string }) {
-  // The defaults of `muster run`. An instance's record names neither its group nor its configuration.
+function ServiceOverview({ name }: { readonly name: string }) {
+  // Assume the defaults of `muster run`, because an instance's record names neither its group nor its configuration.
   const group = name.replaceAll('/', '.')
   const { node, problem } = useSubtree(`${ROLLOUTS_DIR}/${group}/`)
   const statuses = statusesOf(cohortsInListing(node ?? {}))

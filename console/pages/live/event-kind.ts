@@ -1,14 +1,12 @@
 /**
- * What an event means, in words.
- *
- * Owns: the kinds of events as people tell them apart, and when a past one happened. Pure.
+ * Classifies events into the kinds shown to the user, and estimates the time of a past event.
  */
 import type { KeyEvent } from '../../api/keys.ts'
 
-export type Kind = 'created' | 'changed' | 'renewed' | 'deleted' | 'expired'
+export type LiveEventKind = 'created' | 'changed' | 'renewed' | 'deleted' | 'expired'
 
-/** Each kind with what it covers. */
-export const KINDS: Readonly<Record<Kind, string>> = {
+/** The description of each kind. */
+export const KIND_DESCRIPTIONS: Readonly<Record<LiveEventKind, string>> = {
   created: 'The key or directory was not there before.',
   changed: 'The key has another value.',
   renewed: 'Written again with the same value, or with another time to live.',
@@ -16,11 +14,11 @@ export const KINDS: Readonly<Record<Kind, string>> = {
   expired: 'Its time to live ran out, and nobody renewed it.',
 }
 
-export function kindOf({ action, node, prevNode }: KeyEvent): Kind {
+export function kindOf({ action, node, prevNode }: KeyEvent): LiveEventKind {
   if (action === 'expire') return 'expired'
   if (action === 'delete' || action === 'compareAndDelete') return 'deleted'
   if (prevNode === undefined) return 'created'
-  // A key that became a directory has no value either, and is another thing.
+  // Also compare `dir`, because a key that became a directory has changed even if neither has a value.
   return node.value === prevNode.value && node.dir === prevNode.dir ? 'renewed' : 'changed'
 }
 
@@ -29,8 +27,8 @@ export function isDirectory({ node, prevNode }: KeyEvent): boolean {
 }
 
 /**
- * When it happened, milliseconds since 1970, to a second. etcd's events carry no time, but a key that expires shows both the moment and
- * what was left until then. Undefined: nothing tells.
+ * The time of an event in milliseconds since 1970, accurate to a second, or undefined if it is unknown. etcd's events carry no time, but
+ * for a key with a TTL it can be derived from `expiration` and `ttl`.
  */
 export function timeOf({ action, node, prevNode, time }: KeyEvent): number | undefined {
   if (time !== undefined) return Date.parse(time)

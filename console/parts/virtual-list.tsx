@@ -1,12 +1,12 @@
 /**
- * A long list of rows of equal height, of which only those in sight are in the page: 100,000 are as smooth as 100.
+ * A virtualized list of rows of equal height. Only the visible rows are in the DOM, so 100,000 rows scroll as smoothly as 100.
  */
 import { signal, useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 
-/** Rows beyond both edges, so that a quick turn of the wheel shows no gap. */
-const SPARE = 12
+/** Extra rows rendered beyond both edges, so that fast scrolling shows no gap. */
+const OVERSCAN_ROWS = 12
 
 const PHONE = matchMedia('(max-width: 640px)')
 const isPhone = signal(PHONE.matches)
@@ -14,38 +14,38 @@ PHONE.addEventListener('change', () => {
   isPhone.value = PHONE.matches
 })
 
-/** Pixels of a row with several columns. On a phone it has two lines. */
+/** The height in pixels of a row with several columns. On a phone it has two lines. */
 export function wideRowHeight(): number {
   return isPhone.value ? 50 : 34
 }
 
-export interface RowsProps {
+export interface VirtualListProps {
   readonly count: number
-  /** Pixels. */
+  /** The row height in pixels. */
   readonly height: number
-  /** What the list is called, for screen readers. */
+  /** The name of the list for screen readers. */
   readonly label: string
-  /** An `<li>`. */
+  /** Renders the row at an index as an `<li>`. */
   readonly row: (at: number) => ComponentChildren
-  /** A row to bring into sight. */
-  readonly shown?: number | undefined
-  /** For a list that is more than that: a tree, say, whose rows are its items. */
+  /** The index of a row to scroll into view. */
+  readonly scrollToRow?: number | undefined
+  /** The ARIA role, for a list that acts as a tree or a listbox. */
   readonly role?: 'tree' | 'listbox' | undefined
-  /** Given: the list itself has the focus and takes the keys. */
+  /** If given, the list itself is focusable and handles key presses. */
   readonly onKeyDown?: ((event: KeyboardEvent) => void) | undefined
-  /** The id of the row that the keys are about. */
+  /** The element id of the row with the keyboard focus. */
   readonly activeId?: string | undefined
 }
 
-export function Rows({ count, height, label, row, shown, role, onKeyDown, activeId }: RowsProps) {
+export function VirtualList({ count, height, label, row, scrollToRow, role, onKeyDown, activeId }: VirtualListProps) {
   const box = useRef<HTMLDivElement>(null)
   const first = useSignal(0)
-  const fits = useSignal(40)
+  const renderedCount = useSignal(40)
   const measure = (): void => {
     const element = box.current
     if (element === null) return
-    first.value = Math.max(0, Math.floor(element.scrollTop / height) - SPARE)
-    fits.value = Math.ceil(element.clientHeight / height) + 2 * SPARE
+    first.value = Math.max(0, Math.floor(element.scrollTop / height) - OVERSCAN_ROWS)
+    renderedCount.value = Math.ceil(element.clientHeight / height) + 2 * OVERSCAN_ROWS
   }
   useLayoutEffect(() => {
     const element = box.current
@@ -56,14 +56,14 @@ export function Rows({ count, height, label, row, shown, role, onKeyDown, active
   }, [])
   useLayoutEffect(() => {
     const element = box.current
-    if (shown === undefined || element === null) return
-    const top = shown * height
+    if (scrollToRow === undefined || element === null) return
+    const top = scrollToRow * height
     if (top < element.scrollTop) element.scrollTop = top
     else if (top + height > element.scrollTop + element.clientHeight)
       element.scrollTop = top + height - element.clientHeight
-  }, [shown, height])
+  }, [scrollToRow, height])
   const from = Math.min(first.value, Math.max(0, count - 1))
-  const to = Math.min(count, from + fits.value)
+  const to = Math.min(count, from + renderedCount.value)
   const visible = Array.from({ length: Math.max(0, to - from) }, (_, n) => from + n)
   return (
     <div class="rows" ref={box} onScroll={measure}>

@@ -1,7 +1,7 @@
-/** The ways in for somebody who may not read all that a page shows by default. */
+/** Links to the paths that a user may read, for users who may not read everything that a page shows by default. */
 import { hrefOf } from '../state.ts'
 
-export function Readable({ page, paths }: { readonly page: string; readonly paths: readonly string[] }) {
+export function ReadablePaths({ page, paths }: { readonly page: string; readonly paths: readonly string[] }) {
   if (paths.length === 0) return null
   return (
     <nav class="readable" aria-label="Paths that you may read">

@@ -1,24 +1,24 @@
-/** What stands beside a list: more about the row that was chosen. Escape closes it, and the focus goes back to where it was. */
+/** A panel beside a list, with details of the selected row. Escape closes it and restores the previous focus. */
 import type { ComponentChildren } from 'preact'
 import { useId, useLayoutEffect, useRef } from 'preact/hooks'
 
-export interface SideProps {
+export interface SidePanelProps {
   readonly title: string
   readonly onClose: () => void
   readonly children: ComponentChildren
 }
 
-/** Give it a `key` for what it is about: the focus moves there whenever that is another thing. */
-export function Side({ title, onClose, children }: SideProps) {
+/** Pass a `key` that identifies the subject, so that the panel remounts and takes the focus when the subject changes. */
+export function SidePanel({ title, onClose, children }: SidePanelProps) {
   const heading = useRef<HTMLHeadingElement>(null)
   const headingId = useId()
   useLayoutEffect(() => {
-    const before = document.activeElement
+    const previousFocus = document.activeElement
     heading.current?.focus()
-    // Below the list, where the screen is narrow.
+    // On a narrow screen the panel is below the list, so scroll to it.
     heading.current?.closest('section')?.scrollIntoView({ block: 'nearest' })
     return () => {
-      if (before instanceof HTMLElement && before.isConnected) before.focus()
+      if (previousFocus instanceof HTMLElement && previousFocus.isConnected) previousFocus.focus()
     }
   }, [])
   return (

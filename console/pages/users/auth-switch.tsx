@@ -1,91 +1,92 @@
 /**
- * Enabling and disabling authentication, with what that means said first.
+ * The switch and confirmation dialogs for enabling and disabling authentication.
  *
- * Owns: that nobody locks themselves out: there is a root whose password they know before the cluster asks for it.
+ * To prevent a lockout, enabling first makes sure that the user root exists, and lets the operator set its password.
  */
 
 import { useSignal } from '@preact/signals'
 import { revokeFullGuestAccess, userExists } from '../../../src/auth/procedures.ts'
-import { failureOf } from '../../api/messages.ts'
+import { describeWriteFailure } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster, isReadOnly, logIn } from '../../state.ts'
-import { authClient, type Book, changeUser, makeUser, readOpenPeerPorts, setOn } from './book.ts'
-import { FormDialog, NewPassword, passwordIn } from './form-dialog.tsx'
-import { GUEST, ROOT } from './rights.ts'
+import { GUEST, ROOT } from './access-check.ts'
+import { type AuthState, authClient, changeUser, createUser, readOpenPeerPorts, setAuthEnabled } from './auth-api.ts'
+import { FormDialog, NewPassword, readPassword } from './form-dialog.tsx'
 import type { SectionProps } from './users.tsx'
 
-export function OnOff({ book, onChange }: SectionProps) {
-  const isAsked = useSignal(false)
-  const ask = (): void => {
-    isAsked.value = true
+export function AuthSwitch({ auth, onChange }: SectionProps) {
+  const isDialogOpen = useSignal(false)
+  const openDialog = (): void => {
+    isDialogOpen.value = true
   }
   const close = (): void => {
-    isAsked.value = false
+    isDialogOpen.value = false
     onChange()
   }
-  const Question = book.isOn ? TurnOff : TurnOn
+  const ConfirmDialog = auth.isEnabled ? DisableAuthDialog : EnableAuthDialog
   return (
     <>
-      <Notice kind={book.isOn ? 'good' : 'look'}>
+      <Notice kind={auth.isEnabled ? 'good' : 'look'}>
         <div class="people-switch">
           <span>
-            {book.isOn
+            {auth.isEnabled
               ? 'Authentication is enabled. Each user can do what their roles allow.'
               : 'Authentication is disabled. Anyone who can reach this cluster can read and write everything.'}
           </span>
           {!isReadOnly.value && (
-            <button type="button" onClick={ask}>
-              {book.isOn ? 'Disable' : 'Enable'}
+            <button type="button" onClick={openDialog}>
+              {auth.isEnabled ? 'Disable' : 'Enable'}
             </button>
           )}
         </div>
       </Notice>
-      {isAsked.value && <Question book={book} onClose={close} />}
+      {isDialogOpen.value && <ConfirmDialog auth={auth} onClose={close} />}
     </>
   )
 }
 
-interface QuestionProps {
-  readonly book: Book
+interface AuthDialogProps {
+  readonly auth: AuthState
   readonly onClose: () => void
 }
 
-/** What requests without a login may do from then on. The first is the default. */
-const GUESTS = [
-  { value: 'nothing', says: 'do nothing', rights: undefined },
-  { value: 'read', says: 'read everything, and change nothing', rights: { read: ['/*'] } },
-  { value: 'everything', says: 'read and change everything, as now', rights: { read: ['/*'], write: ['/*'] } },
+/** The choices for what guests may do once authentication is enabled. The first is the default. */
+const GUEST_OPTIONS = [
+  { value: 'nothing', label: 'do nothing', rights: undefined },
+  { value: 'read', label: 'read everything, and change nothing', rights: { read: ['/*'] } },
+  { value: 'everything', label: 'read and change everything, as now', rights: { read: ['/*'], write: ['/*'] } },
 ] as const
 
-function TurnOn({ book, onClose }: QuestionProps) {
-  const hasRoot = book.users.some(({ user }) => user === ROOT)
-  const hasGuestRole = book.roles.some(({ role }) => role === GUEST)
+function EnableAuthDialog({ auth, onClose }: AuthDialogProps) {
+  const hasRoot = auth.users.some(({ user }) => user === ROOT)
+  const hasGuestRole = auth.roles.some(({ role }) => role === GUEST)
   const openPeerPorts = useSignal<readonly string[]>([])
   const submit = async (fields: FormData): Promise<void> => {
-    const of = cluster.value
-    const client = authClient(of)
-    const password = passwordIn(fields)
+    const currentCluster = cluster.value
+    const client = authClient(currentCluster)
+    const password = readPassword(fields)
     if (!fields.has('allow-open-peer-port')) {
-      openPeerPorts.value = await readOpenPeerPorts(of)
+      openPeerPorts.value = await readOpenPeerPorts(currentCluster)
       if (openPeerPorts.value.length > 0) {
         throw new Error(
           `The peer port of ${openPeerPorts.value.join(', ')} requires no certificate, so any client that reaches it could bypass every login. Require peer certificates first, or confirm that the port is protected.`,
         )
       }
     }
-    if (hasRoot && (await userExists(client, ROOT))) await changeUser(of, ROOT, { password, grant: [], revoke: [] })
-    else await makeUser(of, ROOT, password, [])
-    const rights = GUESTS.find(({ value }) => value === fields.get('guests'))?.rights
+    if (hasRoot && (await userExists(client, ROOT)))
+      await changeUser(currentCluster, ROOT, { password, grant: [], revoke: [] })
+    else await createUser(currentCluster, ROOT, password, [])
+    const rights = GUEST_OPTIONS.find(({ value }) => value === fields.get('guests'))?.rights
     let isPartial = password !== ''
     try {
       await revokeFullGuestAccess(client)
       isPartial = true
       if (rights !== undefined) await client.request('PUT', ['roles', GUEST], { role: GUEST, grant: { kv: rights } })
-      await setOn(of, true)
+      await setAuthEnabled(currentCluster, true)
     } catch (cause) {
-      throw new Error(failureOf(cause, isPartial), { cause })
+      throw new Error(describeWriteFailure(cause, isPartial), { cause })
     }
-    // Whoever has just said the password need not say it again.
+    // Log in with the password that was just typed, so that the user need not type it again.
     logIn(password === '' ? undefined : `${ROOT}:${password}`)
   }
   return (
@@ -95,14 +96,14 @@ function TurnOn({ book, onClose }: QuestionProps) {
       <NewPassword
         label={hasRoot ? 'New password for root (leave empty to keep it)' : 'Password for the new user root'}
         isRequired={!hasRoot}
-        of={ROOT}
+        userName={ROOT}
       />
       <fieldset class="boxes">
         <legend>Guests (requests without a login) may</legend>
-        {GUESTS.map(({ value, says }, at) => (
+        {GUEST_OPTIONS.map(({ value, label }, at) => (
           <label key={value}>
             <input type="radio" name="guests" value={value} defaultChecked={at === 0} />
-            {says}
+            {label}
           </label>
         ))}
       </fieldset>
@@ -119,9 +120,9 @@ function TurnOn({ book, onClose }: QuestionProps) {
   )
 }
 
-function TurnOff({ onClose }: QuestionProps) {
+function DisableAuthDialog({ onClose }: AuthDialogProps) {
   const submit = async (): Promise<void> => {
-    await setOn(cluster.value, false)
+    await setAuthEnabled(cluster.value, false)
     logIn(undefined)
   }
   return (
