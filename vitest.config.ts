@@ -18,7 +18,7 @@ const ISOLATED = [
   // They count fake timers, and what an earlier file has started may still set one.
   'tests/client/coordination/session.test.ts',
   'tests/http/keys/fan-out.test.ts',
-  'tests/server/clients/shared-renewals.test.ts',
+  'tests/server/clients/renewal-batcher.test.ts',
   'tests/server/cluster/removal.test.ts',
   'tests/server/start/catch-up.test.ts',
   'tests/server/start/publish.test.ts',

@@ -1,4 +1,4 @@
-/** The cache of an agent is private, and is never believed when it is damaged or open to others. */
+/** Tests that an agent's cache is private to its user, and is ignored when it is damaged or other users can write to it. */
 import { chmodSync, readdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -16,7 +16,7 @@ test.each([
   ['cut short', (file) => truncateSync(file, 12)],
   ['empty', (file) => truncateSync(file, 0)],
   ['writable by all', (file) => chmodSync(file, 0o666)],
-])('it comes back for the same agent, unless it is %s', async (_, spoil) => {
+])('the cache is restored for the same agent, but ignored if its file is %s', async (_, spoil) => {
   const folder = join(await scratchDir(), 'cache')
   const log = new LogBook()
   const open = (identity = '/app') => new StateCache(folder, { kind: 'env', identity, origin: ORIGIN }, log)
@@ -30,7 +30,7 @@ test.each([
   expect([open().get('k'), log.lines]).toEqual([undefined, ['warn cannot use the cache: waiting for the store']])
 })
 
-test('it is used only with the same login, and an endpoint in common', async () => {
+test('the cache is used only with the same login and at least one endpoint in common', async () => {
   const folder = await scratchDir()
   const open = (more = {}) =>
     new StateCache(folder, { kind: 'env', identity: '', origin: { ...ORIGIN, ...more } }, new LogBook())
@@ -48,7 +48,7 @@ test('it is used only with the same login, and an endpoint in common', async () 
   expect(others.map((more) => open(more).get('k'))).toEqual([1, 1, undefined, undefined, undefined])
 })
 
-test('keys that the store refuses leave it', async () => {
+test('keys are evicted from the cache when the store denies access to them', async () => {
   await using cache = new StateCache(await scratchDir(), { kind: 'env', identity: '', origin: ORIGIN }, new LogBook())
   const start = (snapshot) => {
     const lastGood = new LastGoodKeys(new LogBook(), cache)
@@ -64,7 +64,7 @@ test('keys that the store refuses leave it', async () => {
   expect(failWith(new Error('unreachable'))).toThrow('unreachable')
 })
 
-test('every kind of login has a name, which holds no secret', () => {
+test('loginName() identifies every kind of login without revealing a secret', () => {
   const logins = [
     { auth: 'web:secret' },
     { auth: { token: 'secret' } },

@@ -1,4 +1,4 @@
-/** Commands that an agent repeats, and may not kill. */
+/** Tests the limit on stuck runs of a command that an agent runs repeatedly but is not permitted to kill. */
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { checkCommand } from '../../src/agents/register/checks/command-check.ts'
@@ -27,7 +27,7 @@ async function unkillable({ shellDies }) {
   return { hold, loop: `while [ -e ${hold} ]; do sleep 0.5; done` }
 }
 
-test('a health check is not started while too many of its shells are stuck, and is again when they end', async () => {
+test('a health check is not started while too many earlier runs are stuck, and resumes once they exit', async () => {
   const { hold, loop } = await unkillable({ shellDies: false })
   const command = loop
   for (const end of await runMany(() => check(command, AbortSignal.abort())))
@@ -39,7 +39,7 @@ test('a health check is not started while too many of its shells are stuck, and 
   await eventually('it runs again', async () => (await check(command, never)) === 'exit status 0')
 })
 
-test('so is a check_cmd whose shells die and leave their children, though its text differs each time', async () => {
+test('a check_cmd is not started while too many orphaned children are stuck, even if its text varies', async () => {
   const rig = await startRenderRig()
   const { hold, loop } = await unkillable({ shellDies: true })
   const name = 'test -s {{.src}}'
@@ -60,16 +60,19 @@ test('so is a check_cmd whose shells die and leave their children, though its te
   await expect.poll(() => rig.read('web')).toBe('text')
 })
 
-test.runIf(process.platform === 'linux')('a group that holds only a zombie does not count', async () => {
-  const folder = await scratchDir()
-  // `sleep` reaps nothing, like the first process of a container without an init.
-  const script = `setsid sh -c 'echo $$; while [ -d ${folder} ]; do sleep 0.5; done' & exec sleep 600`
-  const parent = startChild('sh', ['-c', script], { group: true })
-  await parent.untilOutput(/\d+\n/)
-  const group = Number(parent.stdout)
-  expect(livingGroups([group])).toEqual([group])
-  await expect.poll(() => readFile(`/proc/${parent.pid}/comm`, 'utf8')).toBe('sleep\n')
-  process.kill(-group, 'SIGKILL')
-  await expect.poll(() => livingGroups([group])).toEqual([])
-  expect(process.kill(-group, 0), 'the group still exists').toBe(true)
-})
+test.runIf(process.platform === 'linux')(
+  'a process group that contains only a zombie does not count as alive',
+  async () => {
+    const folder = await scratchDir()
+    // `sleep` reaps nothing, like the first process of a container without an init.
+    const script = `setsid sh -c 'echo $$; while [ -d ${folder} ]; do sleep 0.5; done' & exec sleep 600`
+    const parent = startChild('sh', ['-c', script], { group: true })
+    await parent.untilOutput(/\d+\n/)
+    const group = Number(parent.stdout)
+    expect(livingGroups([group])).toEqual([group])
+    await expect.poll(() => readFile(`/proc/${parent.pid}/comm`, 'utf8')).toBe('sleep\n')
+    process.kill(-group, 'SIGKILL')
+    await expect.poll(() => livingGroups([group])).toEqual([])
+    expect(process.kill(-group, 0), 'the group still exists').toBe(true)
+  },
+)

@@ -1,4 +1,4 @@
-/** What counts as needing attention, against one member. `console/attention.test.ts` has the tool and the browser. */
+/** Tests which problems are listed as needing attention, against one member. `console/attention.test.ts` covers the CLI and the browser. */
 import { beforeEach, expect, test } from 'vitest'
 import type { Get } from '../../src/attention/api-reader.ts'
 import { findAttention, ITEMS_MAX } from '../../src/attention/attention.ts'
@@ -27,7 +27,7 @@ beforeEach(async () => {
     await fetch(`${cluster().urls[0]}/v2/keys/${path}?recursive=true`, { method: 'DELETE' })
 })
 
-test('a failing check, a drain and a killed agent', async () => {
+test('lists a service that is fully drained, has a failing check, or lost an instance to a killed agent', async () => {
   const { start, run, client, passing } = await startRunRig(cluster(), 'db')
   await run('touch up')
   const agent = start(
@@ -53,7 +53,7 @@ test('a failing check, a drain and a killed agent', async () => {
   )
 })
 
-test('a crash loop is listed while the program is up, and ends with a clean stop', async () => {
+test('lists a crash loop even while the program is running, and clears it after a clean stop', async () => {
   const { copy, passing } = await startRunRig(cluster(), 'loop')
   for (let crashes = 0; crashes < 3; crashes += 1) {
     const { exited, port } = await copy('--id one')
@@ -69,7 +69,7 @@ test('a crash loop is listed while the program is up, and ends with a clean stop
   expect(await listed()).toBe('')
 })
 
-test('a service whose instances are held is named', async () => {
+test('lists a service whose instances stopped renewing and are kept by --hold-mass-expiry', async () => {
   const client = connect()
   // With a third of their TTL left, they are overdue at once.
   const value = JSON.stringify({ host: 'h', port: 80, ttl: 600, since: '2026-01-01T00:00:00Z' })
@@ -77,7 +77,7 @@ test('a service whose instances are held is named', async () => {
   await soon().toBe('critical: Service web may be down: 3 instances stopped renewing, and members keep them listed')
 })
 
-test('the step that retires a service leaves the services below it alone', async () => {
+test('the suggested command that removes a dead service keeps the services nested under it', async () => {
   const { client, run } = await startRunRig(cluster(), 'shop')
   await client.set('/services/shop/db/1', '10.0.0.2:80')
   await client.set('/services/shop/_meta/1', record('passing'), { ttl: 1 })
@@ -87,7 +87,7 @@ test('the step that retires a service leaves the services below it alone', async
   expect(await client.peek('/services/shop/db/1')).toBeDefined()
 })
 
-test('a rollout that can spare no copy is stuck', async () => {
+test('lists a rollout as stuck when --min-healthy allows no instance to be updated', async () => {
   const { copy, passing, set, rollout } = await startRunRig(cluster(), 'tight')
   await Promise.all([copy('--min-healthy 2'), copy('--min-healthy 2')])
   await passing(2)
@@ -96,7 +96,7 @@ test('a rollout that can spare no copy is stuck', async () => {
   await soon().toMatch(/^warning: The rollout of tight is stuck: .*waiting for more healthy copies/)
 })
 
-test('a slow rollout, and a worker that is unhealthy', async () => {
+test('lists a rollout that is unfinished after an hour, and a group with an unhealthy instance', async () => {
   const client = connect()
   const target = { id: 'b', index: 2, change: { index: 2, time: new Date().toISOString() } }
   await client.set(
@@ -112,7 +112,7 @@ test('a slow rollout, and a worker that is unhealthy', async () => {
   expect(await listed()).toBe('critical: Service w is down: 1 of 1 instance is critical')
 })
 
-test('a token is listed from when it is due until a week after its end, or until it has a successor', async () => {
+test('lists a token from shortly before expiry until a week after, unless a newer token replaces it', async () => {
   const client = connect()
   const add = (ttl?: number) => client.request('POST', '/muster/v1/tokens', { body: { user: 'shop', ttl } })
   await client.request('PUT', '/v2/auth/users/shop', { body: { user: 'shop', password: 'secret' } })
@@ -127,7 +127,7 @@ test('a token is listed from when it is due until a week after its end, or until
   expect(await listed(25 * DAY_MS)).toBe('')
 })
 
-test('the list and the searches are bounded, and say what they leave out', async () => {
+test('limits the number of items and history searches, and reports what was omitted', async () => {
   const client = connect()
   for (let n = 0; n <= ITEMS_MAX; n += 1) await client.set(`/services/a "${n}"/_meta/1`, record('critical'))
   for (let n = 0; n <= SEARCHES_MAX; n += 1) await client.mkdir(`/services/empty-${n}`)
@@ -141,16 +141,16 @@ test.each<[string, Get]>([
   ['fails', async () => ({ status: 500, text: '' })],
   ['answers with a web page', async () => ({ status: 200, text: '<html>' })],
   ['hangs', (_, signal) => new Promise((_, fail) => signal.addEventListener('abort', fail))],
-])('nothing counts as checked if the server %s', async (_, odd) => {
+])('reports services, rollouts and tokens as unchecked if the server %s', async (_, odd) => {
   const { unchecked } = await findAttention(odd)
   expect(unchecked.map(({ topic }) => topic).slice(0, 3)).toEqual(['service', 'rollout', 'token'])
 })
 
-test('a name never becomes an option of a step', () => {
+test('puts a name that starts with a dash after "--" in a suggested command', () => {
   expect(step('', 'discover', '--debug', '--all').command).toEqual(['muster', 'discover', '--all', '--', '--debug'])
 })
 
-test('backups that have stopped', async () => {
+test('warns when the last snapshot is three days old, but not after one day', async () => {
   const { run } = await startRunRig(cluster(), 'backup')
   await run('muster snapshot save backup.snap')
   expect(await listed(DAY_MS)).toBe('')

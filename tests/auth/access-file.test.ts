@@ -1,8 +1,8 @@
-/** What an access file means, and what is said of one that is wrong. */
+/** Tests how an access file is parsed, and the error messages for invalid files. */
 import { expect, test } from 'vitest'
 import { parseAccessFile, serviceAccess } from '../../bin/muster/users/access-file.ts'
 
-test('a path is a directory with all below it, unless it ends in a star', () => {
+test('a path grants a directory and its subtree, and a path that ends in * is kept as a prefix pattern', () => {
   const text = 'roles:\n  r:\n    read: [/a/, "/b*"]\n    readwrite: [/]\nusers:\n  007: [r]\n  no:\n'
   expect(parseAccessFile(text)).toEqual({
     roles: [{ role: 'r', read: ['/a', '/a/*', '/b*', '/*'], write: ['/*'] }],
@@ -13,7 +13,7 @@ test('a path is a directory with all below it, unless it ends in a star', () => 
   })
 })
 
-test('services are a list, or a map with further roles, in YAML or JSON', () => {
+test('accepts services as a list or as a map with extra roles, in YAML or JSON', () => {
   for (const text of ['services: [shop]', 'services:\r\n  shop:\r\n', '{"services": {"shop": {}}}'])
     expect(parseAccessFile(text)).toEqual(serviceAccess('shop'))
   expect(parseAccessFile('services: {shop: {roles: [pay]}}').users).toEqual([
@@ -35,7 +35,7 @@ test.for([
   ['services: [shop]\nusers: {shop: []}', 'the user or service "shop" is there twice'],
   ['users:\n  a: []\n  a: []', 'line 3'],
   ['users: {}\n---\nroles: {}', 'line 2'],
-])('%j is refused', ([text, message]) => {
+])('rejects the file %j with a message that contains no password', ([text, message]) => {
   expect(() => parseAccessFile(text)).toThrow(message)
   expect(() => parseAccessFile(text)).not.toThrow('hunter2')
 })

@@ -1,4 +1,4 @@
-/** Who may do what with which key. */
+/** Tests the key permissions of users and of guests (unauthenticated clients). */
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -6,13 +6,13 @@ import { guestMayAccess, isRoot, userMayAccess } from '../../src/auth/access.ts'
 import { AuthRig, rights } from '../support/auth-rig.ts'
 import { cases } from '../support/search.ts'
 
-describe('a user', () => {
+describe('key permissions of a user', () => {
   function ask(rig: AuthRig, name: string, key: string, write = false, recursive = false): boolean {
     const user = rig.records.user(name)
     return user !== undefined && userMayAccess(rig.records, user, { key, write, recursive })
   }
 
-  test('may what any of its roles allows, reading and writing apart', () => {
+  test("are the union of the user's roles, with read and write granted separately", () => {
     const rig = new AuthRig()
     rig.role('reads', rights(['/a*'], []))
     rig.role('writes', rights(null, ['/b']))
@@ -21,7 +21,7 @@ describe('a user', () => {
     expect([ask(rig, 'u', '/b'), ask(rig, 'u', '/b', true)]).toEqual([false, true])
   })
 
-  test('is not held up by roles that do not exist, and may nothing without any', () => {
+  test('ignore roles that do not exist, and are empty for a user without roles', () => {
     const rig = new AuthRig()
     rig.role('r', rights(['/a']))
     rig.user('u', ['missing', '', 'r'])
@@ -29,7 +29,7 @@ describe('a user', () => {
     expect([ask(rig, 'u', '/a'), ask(rig, 'none', '/a'), ask(rig, 'nobody', '/a')]).toEqual([true, false, false])
   })
 
-  test('does not have what guests may', () => {
+  test('do not include the permissions of the guest role', () => {
     const rig = new AuthRig()
     rig.role('guest', rights(['/*'], ['/*']))
     rig.user('u', [])
@@ -37,7 +37,7 @@ describe('a user', () => {
     expect(guestMayAccess(rig.records, { key: '/a', write: true, recursive: false })).toBe(true)
   })
 
-  test('may recurse only where a prefix allows it, whatever the method', () => {
+  test('allow a recursive read or write only under a prefix pattern', () => {
     const rig = new AuthRig()
     rig.role('r', rights(['/x', '/dd/*'], ['/x', '/dd/*']))
     rig.user('u', ['r'])
@@ -51,7 +51,7 @@ describe('a user', () => {
     }
   })
 
-  test('with the role root may everything, and only such a user administers', () => {
+  test('are unlimited with the root role, and only root users are administrators', () => {
     const rig = new AuthRig()
     rig.user('boss', ['root'])
     rig.user('root', [])
@@ -62,17 +62,17 @@ describe('a user', () => {
   })
 })
 
-describe('a guest', () => {
+describe('key permissions of a guest', () => {
   const question = { key: '/gx', write: false, recursive: true }
 
-  test('may recurse on an exact pattern', () => {
+  test('allow a recursive read with an exact pattern', () => {
     const rig = new AuthRig()
     rig.role('guest', rights(['/gx']))
     expect(guestMayAccess(rig.records, question)).toBe(true)
     expect(guestMayAccess(rig.records, { ...question, write: true })).toBe(false)
   })
 
-  test('may nothing when there is no such role', () => {
+  test('are empty when the guest role does not exist', () => {
     expect(guestMayAccess(new AuthRig().records, question)).toBe(false)
   })
 })
@@ -92,7 +92,7 @@ function naive(patterns: readonly string[], key: string, recursive: boolean): bo
   })
 }
 
-test('any user with any roles may exactly what the rules, written down another way, say', () => {
+test('permission checks match a reference implementation for random users and roles', () => {
   const text = fc.string({ unit: fc.constantFrom('/', 'a', 'b', '*', '.', 'ä', '\n'), maxLength: 5 })
   const patterns = fc.option(fc.array(text, { maxLength: 3 }), { nil: null })
   const role = fc.record({ name: fc.constantFrom('r', 's', 'guest'), read: patterns, write: patterns })

@@ -1,4 +1,7 @@
-/** Making a change: true state, one hash, again when somebody else was faster. */
+/**
+ * Tests how changes to users and roles are made: on up-to-date state, with a password hashed once, and with a retry after a concurrent
+ * change.
+ */
 import { expect, test } from 'vitest'
 import { Administration, type AuthChangeResult, CHANGES_WAITING_MAX, TRIES_MAX } from '../../src/auth/administration.ts'
 import { decideUserDelete, decideUserPut } from '../../src/auth/users.ts'
@@ -55,7 +58,7 @@ function makeRig() {
   }
 }
 
-test('users and roles stop growing at their total length, and may still shrink', () => {
+test('returns 413 when users and roles would exceed their total size limit, but still allows a delete', () => {
   const { auth, ends, grant, remove, settle } = makeRig()
   const roles = ['r'.repeat(250_000)]
   for (let n = 0; n < 33; n += 1) auth.user(`u${n}`, roles)
@@ -69,7 +72,7 @@ test('users and roles stop growing at their total length, and may still shrink',
   expect(ends).toEqual(['200', expect.stringMatching(/^413 .*8388608 characters together/), '200'])
 })
 
-test('of changes that are made at the same time none is lost', () => {
+test('applies all of several concurrent changes', () => {
   const { auth, ends, grant, settle } = makeRig()
   auth.user('a', [])
   for (const role of ['r', 's', 't', 'u']) grant(role)
@@ -78,7 +81,7 @@ test('of changes that are made at the same time none is lost', () => {
   expect(ends).toEqual(['200', '200', '200', '200'])
 })
 
-test('of two equal grants at the same time one is told that it came second', () => {
+test('returns 409 for the second of two identical concurrent grants', () => {
   const { auth, ends, grant, settle } = makeRig()
   auth.user('a', [])
   grant('r')
@@ -87,7 +90,7 @@ test('of two equal grants at the same time one is told that it came second', () 
   expect(ends).toEqual(['200', '409 auth: Granting duplicate role r for user a'])
 })
 
-test('changes that come together are written once each, and one too many is refused', () => {
+test('writes each queued change once, and rejects a change when the queue is full', () => {
   const { auth, ends, sent, grant, settle } = makeRig()
   auth.user('a', [])
   for (let role = 0; role < CHANGES_WAITING_MAX + 2; role += 1) grant(`r${role}`)
@@ -99,7 +102,7 @@ test('changes that come together are written once each, and one too many is refu
   ])
 })
 
-test('a change that another member overtakes is computed again, and those behind it follow', () => {
+test('recomputes a change after a concurrent change by another member, then runs the queued ones', () => {
   const { auth, ends, grant, settle } = makeRig()
   auth.user('a', [])
   grant('r')
@@ -112,7 +115,7 @@ test('a change that another member overtakes is computed again, and those behind
   ])
 })
 
-test('when the cluster fails one change, those behind it end too', () => {
+test('fails all queued changes when a write to the cluster times out', () => {
   const { auth, ends, sent, grant, member, settle } = makeRig()
   auth.user('a', [])
   for (const role of ['r', 's', 't']) grant(role)
@@ -121,7 +124,7 @@ test('when the cluster fails one change, those behind it end too', () => {
   expect([ends, sent.length]).toEqual([['failed', 'failed', 'failed'], 1])
 })
 
-test('who is overtaken again and again gives up', () => {
+test('fails a change that still conflicts after the maximum number of attempts', () => {
   const { auth, ends, sent, grant, member } = makeRig()
   auth.user('a', [])
   member.write = (command, done) => {
@@ -132,14 +135,14 @@ test('who is overtaken again and again gives up', () => {
   expect([ends, sent.length]).toEqual([['failed'], TRIES_MAX])
 })
 
-test('nothing is decided before this member knows what the others know', () => {
+test('fails a change without writing if the member cannot catch up with the cluster', () => {
   const { ends, sent, member, remove } = makeRig()
   member.refusal = {}
   remove()
   expect([ends, sent]).toEqual([['failed'], []])
 })
 
-test('a write that the world got in the way of is not tried again', () => {
+test('does not retry a write that timed out', () => {
   const { auth, ends, sent, grant, member, settle } = makeRig()
   auth.user('a', [])
   member.condition = 'MUSTER_TIMEOUT'
@@ -148,7 +151,7 @@ test('a write that the world got in the way of is not tried again', () => {
   expect([ends, sent.length]).toEqual([['failed'], 1])
 })
 
-test('a password is hashed only for a change, and once however often it is decided', () => {
+test('hashes a password only once, even if the change is recomputed', () => {
   const { auth, ends, password, grant, settle } = makeRig()
   let hashed = 0
   const hash = (done: (made: string | undefined) => void) => {
@@ -163,13 +166,13 @@ test('a password is hashed only for a change, and once however often it is decid
   expect(ends).toEqual(['200', '200'])
 })
 
-test('a password that cannot be hashed now is no change', () => {
+test('returns busy and writes nothing when the password cannot be hashed', () => {
   const { ends, sent, password } = makeRig()
   password((done) => done(undefined))
   expect([ends, sent]).toEqual([['busy'], []])
 })
 
-test('asking to delete nobody lays the ground, the first time', () => {
+test('deleting a missing user returns 404, and advances the store index only on the first request', () => {
   const { auth, ends, remove, settle } = makeRig()
   remove()
   settle()

@@ -1,22 +1,22 @@
-/** What counts as credentials. */
+/** Tests parsing and formatting of HTTP Basic credentials. */
 import { expect, test } from 'vitest'
 import { formatBasic, parseBasic } from '../../src/auth/basic.ts'
 
 const basic = (text: string | Buffer) => `Basic ${Buffer.from(text).toString('base64')}`
 
-test('name and password are told apart at the first colon', () => {
+test('splits the user name from the password at the first colon', () => {
   expect(parseBasic(basic('al:p:w'))).toEqual({ user: 'al', password: Buffer.from('p:w') })
   expect(parseBasic(basic(':'))).toEqual({ user: '', password: Buffer.alloc(0) })
   expect(parseBasic(basic('ä:ö'))).toEqual({ user: 'ä', password: Buffer.from('ö') })
 })
 
-test('the scheme is known in any case', () => {
+test('matches the scheme case-insensitively', () => {
   for (const scheme of ['basic', 'BASIC', 'bAsIc']) {
     expect(parseBasic(basic('a:b').replace('Basic', scheme))?.user).toBe('a')
   }
 })
 
-test('bytes that are no UTF-8 stay what they are in a password', () => {
+test('keeps password bytes that are not valid UTF-8 unchanged', () => {
   expect(parseBasic(basic(Buffer.from([97, 58, 255, 0])))?.password).toEqual(Buffer.from([255, 0]))
 })
 
@@ -31,11 +31,11 @@ test.each([
   'Basic YT_i',
   'Basic  YTpi',
   'BasicYTpi',
-])('%j is none', (header) => {
+])('rejects the malformed header %j', (header) => {
   expect(parseBasic(header)).toBeUndefined()
 })
 
-test('each name and password has one usual header, which most clients write', () => {
+test('formats parsed credentials as the canonical header that most clients send', () => {
   for (const text of ['al:p:w', ':', 'ä:ö', 'a:']) {
     const header = basic(text)
     const credentials = parseBasic(header)

@@ -1,4 +1,4 @@
-/** Dear work: few at a time, addresses in turn. */
+/** Tests the queue for expensive work, which limits concurrency and serves client addresses round-robin. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { FairQueue } from '../../src/auth/fair-queue.ts'
@@ -22,7 +22,7 @@ function rig(runningMax = 2, waitingMax = 100, waitingPerAddressMax = 100) {
   }
 }
 
-test('work of one address runs one at a time, in order', () => {
+test('runs the jobs of one address one at a time, in order', () => {
   const { add, end, names } = rig()
   for (const name of ['a1', 'a2', 'a3']) add(name)
   expect(names()).toEqual(['a1'])
@@ -33,13 +33,13 @@ test('work of one address runs one at a time, in order', () => {
   expect(names()).toEqual([])
 })
 
-test('as many addresses at a time as may be', () => {
+test('runs jobs of different addresses concurrently, up to the limit', () => {
   const { add, names } = rig()
   for (const name of ['a1', 'b1', 'c1']) add(name)
   expect(names()).toEqual(['a1', 'b1'])
 })
 
-test('one who asks for much waits for himself: others come in between', () => {
+test('serves addresses round-robin, so an address with many jobs does not delay the others', () => {
   const { add, end, names } = rig(1)
   for (const name of ['a1', 'a2', 'a3', 'b1', 'c1']) add(name)
   const order = []
@@ -50,7 +50,7 @@ test('one who asks for much waits for himself: others come in between', () => {
   expect(order).toEqual(['a1', 'b1', 'c1', 'a2', 'a3'])
 })
 
-test('what is over the bounds is refused, and there is room again later', () => {
+test('rejects jobs over the total or per-address limit, and accepts more once a job finishes', () => {
   const { add, end } = rig(1, 3, 2)
   expect(['a1', 'a2', 'a3', 'a4'].map(add)).toEqual([true, true, true, false])
   expect([add('b1'), add('b2')]).toEqual([true, false])
@@ -58,7 +58,7 @@ test('what is over the bounds is refused, and there is room again later', () => 
   expect(add('b3')).toBe(true)
 })
 
-test('when it is full, one of whom nothing waits takes the last place of whoever has most', () => {
+test('when full, evicts the newest job of the busiest address for an address with no queued job', () => {
   const { add, dropped, end, names } = rig(1, 4, 3)
   expect(['a1', 'a2', 'a3', 'a4', 'b1'].map(add)).toEqual([true, true, true, true, true])
   expect([add('c1'), add('b2'), add('d1'), add('e1')]).toEqual([true, false, true, false])
@@ -75,7 +75,7 @@ function unwanted(): never {
   throw new Error('nobody else wants its place')
 }
 
-test('work that ends at once is work too', () => {
+test('runs jobs that finish synchronously', () => {
   const queue = new FairQueue({ runningMax: 1, waitingMax: 10, waitingPerAddressMax: 10 })
   const ran: string[] = []
   for (const name of ['a', 'b', 'a']) {
@@ -91,7 +91,7 @@ test('work that ends at once is work too', () => {
   expect(ran).toEqual(['a', 'b', 'a'])
 })
 
-test('whatever comes and ends, all that was taken runs once, within the bounds, and nothing is forgotten', () => {
+test('runs or evicts every accepted job exactly once, within the limits, for random job sequences', () => {
   const step = fc.oneof(fc.constantFrom('a', 'b', 'c'), fc.constant('end'))
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 3 }), (steps, runningMax) => {

@@ -1,4 +1,4 @@
-/** From a header to a user: hashed once, remembered while it holds. */
+/** Tests how an Authorization header resolves to a user. The password is hashed once, and the login is cached while it stays valid. */
 import { describe, expect, test } from 'vitest'
 import { LOGIN_LIMITS, type LoginLimits, type LoginResult, Logins } from '../../src/auth/logins.ts'
 import { DUMMY_HASH } from '../../src/auth/password.ts'
@@ -37,7 +37,7 @@ function makeRig(limits: Partial<LoginLimits> = {}) {
   }
 }
 
-test('a right password is hashed once and then remembered', () => {
+test('hashes a correct password once and then caches the login', () => {
   const { auth, answers, settle, find } = makeRig()
   auth.user('al')
   find(header('al', 'al'))
@@ -48,7 +48,7 @@ test('a right password is hashed once and then remembered', () => {
   expect(settle()).toEqual([])
 })
 
-test('a wrong password is hashed each time, and an unknown user costs as much', () => {
+test('hashes a wrong password on every attempt, and checks an unknown user against a decoy hash', () => {
   const { auth, answers, settle, find } = makeRig()
   auth.user('al')
   for (const text of [header('al', 'no'), header('al', 'no'), header('nobody', 'x')]) {
@@ -60,7 +60,7 @@ test('a wrong password is hashed each time, and an unknown user costs as much', 
   expect(answers).toEqual(['wrong', 'wrong', 'wrong', 'wrong'])
 })
 
-test('a login that many machines share is hashed only until it is known', async () => {
+test('stops hashing a login that many addresses share once it is cached', async () => {
   const { auth, answers, settle, find } = makeRig()
   auth.user('al')
   for (let at = 0; at < 24; at += 1) find(header('al', 'al'), `10.0.0.${at}`)
@@ -69,21 +69,21 @@ test('a login that many machines share is hashed only until it is known', async 
   expect(hashed.length + settle().length).toBeLessThanOrEqual(LOGIN_LIMITS.runningMax + 1)
 })
 
-test('a user without a password is refused as slowly as any', () => {
+test('checks a user without a password against the decoy hash, and rejects the login', () => {
   const { auth, answers, settle, find } = makeRig()
   auth.user('al', [], '')
   find(header('al', ''))
   expect([settle(), answers]).toEqual([[DUMMY_HASH], ['wrong']])
 })
 
-test('what is no login is refused without hashing', () => {
+test('rejects a malformed header without hashing', () => {
   const { answers, checks, find } = makeRig()
   for (const text of ['Bearer x', 'Basic !', `Basic ${Buffer.from('no colon').toString('base64')}`]) find(text)
   expect([answers, checks]).toEqual([['wrong', 'wrong', 'wrong'], []])
 })
 
-describe('what is remembered', () => {
-  test('ends with the password', () => {
+describe('the login cache', () => {
+  test('drops a login when the password changes', () => {
     const { auth, answers, settle, find } = makeRig()
     auth.user('al')
     find(header('al', 'al'))
@@ -96,7 +96,7 @@ describe('what is remembered', () => {
     expect(answers).toEqual(['al', 'wrong', 'al'])
   })
 
-  test('ends with the user', () => {
+  test('drops a login when the user is deleted', () => {
     const { auth, answers, settle, find } = makeRig()
     auth.user('al')
     find(header('al', 'al'))
@@ -107,7 +107,7 @@ describe('what is remembered', () => {
     expect(answers).toEqual(['al', 'wrong'])
   })
 
-  test('outlives a change of roles, and shows the new ones', () => {
+  test('keeps a login when the roles change, and returns the new roles', () => {
     const { auth, logins, settle, find, checks } = makeRig()
     auth.user('al')
     find(header('al', 'al'))
@@ -123,7 +123,7 @@ describe('what is remembered', () => {
     expect([seen, checks]).toEqual([[{ user: 'al', hash: 'hash of al', roles: ['r'] }], []])
   })
 
-  test('is one login, however its header is spelled', () => {
+  test('uses one entry for different spellings of the same header', () => {
     const { auth, logins, answers, settle, find } = makeRig()
     auth.user('ab')
     const text = header('ab', 'ab')
@@ -137,7 +137,7 @@ describe('what is remembered', () => {
     expect([answers, logins.cachedCount]).toEqual([Array(5).fill('ab'), 1])
   })
 
-  test('tells a colon in the password from the one behind the name', () => {
+  test('does not confuse passwords that differ only after a colon', () => {
     const { auth, answers, settle, find } = makeRig()
     auth.user('a', [], 'hash of b:c')
     find(header('a', 'b:c'))
@@ -147,7 +147,7 @@ describe('what is remembered', () => {
     expect(answers).toEqual(['a', 'wrong'])
   })
 
-  test('is bounded: the oldest is forgotten', () => {
+  test('evicts the oldest login when full', () => {
     const { auth, logins, settle, find } = makeRig({ cachedMax: 2 })
     for (const name of ['a', 'b', 'c']) {
       auth.user(name)
@@ -163,8 +163,8 @@ describe('what is remembered', () => {
   })
 })
 
-describe('while a login is checked', () => {
-  test('more requests with the same one from the same address wait for that check', () => {
+describe('a pending password check', () => {
+  test('is shared by requests with the same credentials from the same address', () => {
     const { auth, answers, settle, find } = makeRig()
     auth.user('al')
     for (let count = 0; count < 64; count += 1) find(header('al', 'al'))
@@ -172,7 +172,7 @@ describe('while a login is checked', () => {
     expect(answers).toEqual(new Array(64).fill('al'))
   })
 
-  test('others of the same address wait their turn, and another address does not wait for them', () => {
+  test('delays other logins from the same address, but not from other addresses', () => {
     const { auth, answers, checks, settle, find } = makeRig()
     auth.user('al')
     for (const guess of ['1', '2', '3']) find(header('al', guess), 'evil')
@@ -184,7 +184,7 @@ describe('while a login is checked', () => {
     expect(answers).toEqual(['wrong', 'wrong', 'wrong', 'al'])
   })
 
-  test('a password that changes meanwhile is checked again against the new one', () => {
+  test('is repeated against the new hash if the password changes meanwhile', () => {
     const { auth, answers, settle, find } = makeRig()
     auth.user('al', [], 'hash of old')
     find(header('al', 'new'))
@@ -193,7 +193,7 @@ describe('while a login is checked', () => {
     expect(answers).toEqual(['al'])
   })
 
-  test('a user that goes meanwhile is nobody', () => {
+  test('rejects the login if the user is deleted meanwhile', () => {
     const { auth, answers, settle, find } = makeRig()
     auth.user('al')
     find(header('al', 'al'))
@@ -202,7 +202,7 @@ describe('while a login is checked', () => {
     expect(answers).toEqual(['wrong'])
   })
 
-  test('clients that go are not answered, and what nobody waits for is not hashed', async () => {
+  test('is skipped, with no response, if its client has disconnected', async () => {
     const { auth, answers, checks, settle, find } = makeRig()
     auth.user('al')
     find(header('al', 'x'), 'x')
@@ -218,8 +218,8 @@ describe('while a login is checked', () => {
   })
 })
 
-describe('when too many wait', () => {
-  test('one more of an address is refused at once, and others are not', () => {
+describe('limits on pending logins', () => {
+  test('return busy when an address has too many queued checks, and still accept other addresses', () => {
     const { answers, find, settle } = makeRig({ waitingPerAddressMax: 2 })
     for (const guess of ['1', '2', '3', '4']) find(header('al', guess), 'evil')
     expect(answers).toEqual([undefined, undefined, undefined, 'busy'])
@@ -228,7 +228,7 @@ describe('when too many wait', () => {
     expect(answers).toEqual(['wrong', 'wrong', 'wrong', 'busy', 'wrong'])
   })
 
-  test('one more request of any is refused, also for a login that is being checked', () => {
+  test('return busy at the total request limit, even for credentials that are already being checked', () => {
     const { answers, find, settle } = makeRig({ requestsMax: 2 })
     for (let count = 0; count < 3; count += 1) find(header('al', 'x'))
     expect(answers).toEqual([undefined, undefined, 'busy'])
@@ -238,7 +238,7 @@ describe('when too many wait', () => {
     expect(answers).toEqual(['wrong', 'wrong', 'busy', 'wrong'])
   })
 
-  test('one more request of an address is refused, and others are not', () => {
+  test('return busy at the per-address request limit, and still accept other addresses', () => {
     const { answers, find, settle } = makeRig({ requestsPerAddressMax: 2 })
     for (let count = 0; count < 3; count += 1) find(header('al', 'x'), 'evil')
     find(header('al', 'x'), 'good')
@@ -248,7 +248,7 @@ describe('when too many wait', () => {
     expect(answers.slice(4)).toEqual([undefined, undefined])
   })
 
-  test('one of whom nothing waits takes a place of whoever has most', () => {
+  test('evict a check of the busiest address for a new address when the queue is full', () => {
     const { answers, find, settle } = makeRig({ runningMax: 1, waitingMax: 3 })
     for (const guess of ['1', '2', '3', '4', '5']) find(header('al', guess), 'evil')
     find(header('al', 'right'), 'good')
@@ -257,7 +257,7 @@ describe('when too many wait', () => {
     expect(answers).toEqual(['wrong', 'wrong', 'wrong', 'busy', 'busy', 'wrong'])
   })
 
-  test('addresses of one IPv6 network are one client', () => {
+  test('count the addresses of one IPv6 /64 network as one client', () => {
     const { answers, find } = makeRig({ requestsPerAddressMax: 1 })
     find(header('al', '1'), '2001:db8::1')
     find(header('al', '2'), '2001:db8:0:0:ffff::2')
@@ -267,7 +267,7 @@ describe('when too many wait', () => {
     expect(answers).toEqual([undefined, 'busy', undefined, undefined, undefined])
   })
 
-  test('a new password is refused too', () => {
+  test('also apply to hashing a new password', () => {
     const { find, logins } = makeRig({ waitingPerAddressMax: 0 })
     find(header('al', '1'))
     const made: (string | undefined)[] = []

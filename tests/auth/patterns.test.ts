@@ -1,11 +1,11 @@
-/** What patterns of keys cover, one and many. */
+/** Tests which keys a key pattern, or a set of patterns, matches. */
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { PatternSet } from '../../src/auth/patterns.ts'
 import { cases } from '../support/search.ts'
 
-describe('a pattern', () => {
+describe('a single key pattern', () => {
   test.each([
     ['/foo', '/foo', true],
     ['/foo', '/foo/', false],
@@ -26,7 +26,7 @@ describe('a pattern', () => {
     ['', '', false],
     ['', '/', false],
     ['/ä*', '/äö', true],
-  ])('%j against %j: %s', (pattern, key, expected) => {
+  ])('pattern %j matches key %j: %s', (pattern, key, expected) => {
     expect(new PatternSet([pattern]).covers(key)).toBe(expected)
   })
 
@@ -37,12 +37,12 @@ describe('a pattern', () => {
     ['/dd*', '/dd', true],
     ['*', '', true],
     ['', '', false],
-  ])('%j against all below %j: %s', (pattern, key, expected) => {
+  ])('pattern %j matches the whole subtree of %j: %s', (pattern, key, expected) => {
     expect(new PatternSet([pattern]).coversBelow(key)).toBe(expected)
   })
 })
 
-test('many patterns cover what any of them covers', () => {
+test('a set of patterns matches a key exactly when one of its patterns does', () => {
   const text = fc.string({ unit: fc.constantFrom('/', 'a', 'b', '*', '\u{1d400}', '\uffff'), maxLength: 5 })
   fc.assert(
     fc.property(fc.array(text, { maxLength: 12 }), text, (patterns, key) => {
@@ -55,7 +55,7 @@ test('many patterns cover what any of them covers', () => {
   )
 })
 
-test('no list covers nothing', () => {
+test('a null pattern list matches no key', () => {
   const none = new PatternSet(null)
   expect([none.covers('/a'), none.covers(''), none.coversBelow('')]).toEqual([false, false, false])
 })

@@ -1,4 +1,4 @@
-/** What PUT and DELETE make of a role: every line of the tables. */
+/** Tests the result of PUT and DELETE on a role, for every row of the decision tables. */
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -10,18 +10,18 @@ function put(rig: AuthRig, name: string, more: Partial<RoleInput> = {}, role = n
   return rig.do(decideRolePut(rig.records, name, roleInput(role, more)))
 }
 
-test('the name in the body must be that of the URL', () => {
+test('returns 400 when the role name in the body differs from the name in the URL', () => {
   expect(put(new AuthRig(), 'r', {}, 's')).toBe('400 Role JSON name does not match the name in the URL')
 })
 
-test('a role is made as it is given, once', () => {
+test('creates a role with its permissions exactly as given, and returns 409 if it exists', () => {
   const rig = new AuthRig()
   expect(put(rig, 'r', { permissions: rights(['/b', '/a', '/b'], null) })).toBe('201')
   expect(rig.records.role('r')).toEqual({ role: 'r', permissions: rights(['/b', '/a', '/b'], null) })
   expect(put(rig, 'r')).toBe('409 auth: Role r already exists.')
 })
 
-test('empty grants and revokes do not make it a change, and are kept', () => {
+test('treats a PUT with empty grant and revoke lists as a create, and stores those lists', () => {
   const rig = new AuthRig()
   expect(put(rig, 'r', { grant: rights(null), revoke: rights([], []) })).toBe('201')
   expect(rig.records.role('r')).toEqual({
@@ -32,7 +32,7 @@ test('empty grants and revokes do not make it a change, and are kept', () => {
   })
 })
 
-test('root can be neither made nor changed nor deleted', () => {
+test('refuses to create, change or delete the root role', () => {
   const rig = new AuthRig()
   const refused = '403 auth: Cannot modify role root: is root role.'
   expect(put(rig, 'root')).toBe(refused)
@@ -43,7 +43,7 @@ test('root can be neither made nor changed nor deleted', () => {
   expect(rig.do(decideRoleDelete(rig.records, 'root'))).toBe(refused)
 })
 
-test('permissions are either given or changed', () => {
+test('returns 400 when permissions are combined with grant or revoke', () => {
   const rig = new AuthRig()
   rig.role('r', rights([]))
   for (const more of [{ grant: rights(['/x']) }, { revoke: rights(null, ['/x']) }]) {
@@ -53,7 +53,7 @@ test('permissions are either given or changed', () => {
   }
 })
 
-test('a role that does not exist is not changed', () => {
+test('returns 404 for a grant to a role that does not exist', () => {
   expect(put(new AuthRig(), 'r', { grant: rights(['/x']) })).toBe('404 auth: Role r does not exist.')
 })
 
@@ -66,21 +66,21 @@ test.each([
     { grant: rights(['/n']), revoke: rights(['/n']) },
     '400 auth: Role not updated. Use grant/revoke to update the role.',
   ],
-])('%j changes nothing of one that may read /a and write /b', (more, answer) => {
+])('rejects %j for a role that can read /a and write /b', (more, answer) => {
   const rig = new AuthRig()
   rig.role('r', rights(['/a'], ['/b']))
   expect(put(rig, 'r', more)).toBe(answer)
   expect(rig.records.role('r')?.permissions).toEqual(rights(['/a'], ['/b']))
 })
 
-test('the first change turns missing lists into empty ones, and drops what creation left behind', () => {
+test('the first update turns null permission lists into empty ones and drops the stored grant field', () => {
   const rig = new AuthRig()
   put(rig, 'r', { grant: rights(null) })
   expect(put(rig, 'r', { revoke: rights(['/none']) })).toBe('200')
   expect(rig.records.role('r')).toEqual({ role: 'r', permissions: rights([], []) })
 })
 
-test('any grants and revokes leave a sorted set of what was granted and not revoked', () => {
+test('random grants and revokes leave a sorted set of the patterns granted and not revoked', () => {
   const some = fc.uniqueArray(fc.constantFrom('/a', '/b*', '/c', '*', ''), { maxLength: 3 })
   const step = fc.record({ grant: some, revoke: some, write: fc.boolean() })
   fc.assert(
@@ -108,7 +108,7 @@ test('any grants and revokes leave a sorted set of what was granted and not revo
   )
 })
 
-test('a role is deleted; one that is not there is not, in other words than elsewhere', () => {
+test('deletes a role, and returns 404 "doesn\'t exist" for a missing one', () => {
   const rig = new AuthRig()
   rig.role('r', rights([]))
   expect(rig.do(decideRoleDelete(rig.records, 'r'))).toBe('200')

@@ -1,4 +1,4 @@
-/** What PUT and DELETE make of a user: every line of the tables. */
+/** Tests the result of PUT and DELETE on a user, for every row of the decision tables. */
 import { expect, test } from 'vitest'
 import { RECORD_LENGTH_MAX, RECORDS_MAX } from '../../src/auth/decision.ts'
 import { AuthRecords } from '../../src/auth/records.ts'
@@ -11,11 +11,11 @@ function put(rig: AuthRig, name: string, more: Partial<UserInput> = {}, user = n
 
 const roles = (rig: AuthRig, name: string) => rig.records.user(name)?.roles
 
-test('the name in the body must be that of the URL', () => {
+test('returns 400 when the user name in the body differs from the name in the URL', () => {
   expect(put(new AuthRig(), 'a', { password: 'p' }, 'b')).toBe('400 User JSON name does not match the name in the URL')
 })
 
-test('a password alone makes a user, and later changes the password', () => {
+test("a PUT with only a password creates the user, or changes an existing user's password", () => {
   const rig = new AuthRig()
   expect(put(rig, 'a', { password: 'p' })).toBe('201')
   expect(rig.records.user('a')).toEqual({ user: 'a', hash: 'new hash', roles: null })
@@ -24,7 +24,7 @@ test('a password alone makes a user, and later changes the password', () => {
   expect(rig.records.user('a')).toEqual({ user: 'a', hash: 'new hash', roles: ['r'] })
 })
 
-test('roles make a user and never change one; their order and repetitions stay', () => {
+test('a PUT with roles creates the user with the list as given, and returns 409 if the user exists', () => {
   const rig = new AuthRig()
   expect(put(rig, 'a', { password: 'p', roles: ['b', 'a', 'b'] })).toBe('200')
   expect(roles(rig, 'a')).toEqual(['b', 'a', 'b'])
@@ -32,19 +32,19 @@ test('roles make a user and never change one; their order and repetitions stay',
   expect(roles(rig, 'a')).toEqual(['b', 'a', 'b'])
 })
 
-test('an empty list of roles is a list, and makes a user like none', () => {
+test('a PUT with an empty role list returns 201 and stores the empty list', () => {
   const rig = new AuthRig()
   expect(put(rig, 'a', { password: 'p', roles: [] })).toBe('201')
   expect(roles(rig, 'a')).toEqual([])
 })
 
-test.each([[null], [[]], [['r']]])('nobody is made without a password (roles %j)', (given) => {
+test.each([[null], [[]], [['r']]])('refuses to create a user without a password (roles %j)', (given) => {
   const rig = new AuthRig()
   expect(put(rig, 'a', { roles: given })).toBe('400 auth: Cannot create user a with an empty password')
   expect(rig.records.user('a')).toBeUndefined()
 })
 
-test('the user root gets the role root, once', () => {
+test('the root user is created with the root role, without duplicating it', () => {
   const rig = new AuthRig()
   put(rig, 'root', { password: 'p', roles: ['x', 'root'] })
   expect(roles(rig, 'root')).toEqual(['x', 'root'])
@@ -53,14 +53,14 @@ test('the user root gets the role root, once', () => {
   expect(roles(other, 'root')).toEqual(['root'])
 })
 
-test('the user root has the role root, also when it was taken away', () => {
+test('the root user keeps the root role after it is revoked', () => {
   const rig = new AuthRig()
   rig.user('root', ['root'])
   expect(put(rig, 'root', { revoke: ['root'] })).toBe('200')
   expect(roles(rig, 'root')).toEqual(['root'])
 })
 
-test('roles are either given or changed', () => {
+test('returns 400 when roles are combined with grant or revoke', () => {
   const rig = new AuthRig()
   rig.user('a')
   for (const more of [{ grant: ['x'] }, { revoke: ['x'] }]) {
@@ -68,7 +68,7 @@ test('roles are either given or changed', () => {
   }
 })
 
-test('grants come before revokes, and the result is sorted by bytes', () => {
+test('applies grants before revokes, and sorts the roles in byte order', () => {
   const rig = new AuthRig()
   rig.user('a', ['z', 'b'])
   expect(put(rig, 'a', { grant: ['a', '\u{1f600}', '\ufffd'], revoke: ['b', 'a'] })).toBe('200')
@@ -82,14 +82,14 @@ test.each([
   [{ grant: ['x'], revoke: ['y'] }, '409 auth: Revoking ungranted role y for user a'],
   [{ grant: ['x'], revoke: ['x'] }, '400 auth: User not updated. Use grant/revoke/password to update the user.'],
   [{}, '400 auth: User not updated. Use grant/revoke/password to update the user.'],
-])('%j changes nothing of one who holds r', (more, answer) => {
+])('rejects %j for a user who has role r', (more, answer) => {
   const rig = new AuthRig()
   rig.user('a', ['r'])
   expect(put(rig, 'a', more)).toBe(answer)
   expect(roles(rig, 'a')).toEqual(['r'])
 })
 
-test('a grant comes with a password, or the password is as it was', () => {
+test('a grant changes the password only if the request includes one', () => {
   const rig = new AuthRig()
   rig.user('a', [])
   expect(put(rig, 'a', { grant: ['r'] })).toBe('200')
@@ -98,7 +98,7 @@ test('a grant comes with a password, or the password is as it was', () => {
   expect(rig.records.user('a')).toEqual({ user: 'a', hash: 'new hash', roles: ['r', 's'] })
 })
 
-test('a user that never had a list of roles gets an empty one by a PUT that asks for nothing, once', () => {
+test('an empty PUT turns a null role list into an empty one, and returns 400 the second time', () => {
   const rig = new AuthRig()
   rig.user('a')
   expect(put(rig, 'a')).toBe('200')
@@ -106,13 +106,13 @@ test('a user that never had a list of roles gets an empty one by a PUT that asks
   expect(put(rig, 'a')).toMatch(/^400 auth: User not updated/)
 })
 
-test('nobody who does not exist is changed', () => {
+test('returns 404 for a grant or revoke on a user that does not exist', () => {
   for (const more of [{ grant: ['r'] }, { revoke: ['r'], password: 'p' }]) {
     expect(put(new AuthRig(), 'a', more)).toBe('404 auth: User a does not exist.')
   }
 })
 
-test('a user is deleted; one that is not there is not, in other words than elsewhere', () => {
+test('deletes a user, and returns 404 for a missing one', () => {
   const rig = new AuthRig()
   rig.user('a')
   expect(rig.do(decideUserDelete(rig.records, 'a'))).toBe('200')
@@ -120,7 +120,7 @@ test('a user is deleted; one that is not there is not, in other words than elsew
   expect(rig.do(decideUserDelete(rig.records, 'a'))).toBe('404 auth: User a does not exist')
 })
 
-test('root stays while auth is on', () => {
+test('refuses to delete the root user while auth is enabled', () => {
   const rig = new AuthRig()
   rig.user('root')
   rig.enable()
@@ -129,14 +129,14 @@ test('root stays while auth is on', () => {
   expect(rig.do(decideUserDelete(rig.records, 'root'))).toBe('200')
 })
 
-test('a record does not grow beyond its bound', () => {
+test('returns 413 when a user record would exceed the size limit', () => {
   const rig = new AuthRig()
   rig.user('a', [])
   expect(put(rig, 'a', { grant: ['x'.repeat(RECORD_LENGTH_MAX)] })).toBe('413 auth: The record is too large')
   expect(roles(rig, 'a')).toEqual([])
 })
 
-test('one user too many is refused, and one that is there is still changed', () => {
+test('at the maximum number of users, refuses a new user but still updates an existing one', () => {
   const rig = new AuthRig()
   rig.user('a')
   const { auth } = rig.rig.store

@@ -1,4 +1,4 @@
-/** An agent that fails leaves nobody behind whom it has started. */
+/** Tests that an agent that fails leaves no child process running. */
 
 import { existsSync, readFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
@@ -34,7 +34,7 @@ async function rig() {
   return { started, run }
 }
 
-test('what cannot be listened at is told before the command starts', async () => {
+test('reports an invalid or busy listen address before starting the command', async () => {
   const { started, run } = await rig()
   await expect(run('nonsense', async () => {})).rejects.toMatchObject({ code: 'MUSTER_REGISTER_BAD_SETTINGS' })
   const server = createServer()
@@ -45,7 +45,7 @@ test('what cannot be listened at is told before the command starts', async () =>
   expect(existsSync(started)).toBe(false)
 })
 
-test('a failure after the command has started ends it', async () => {
+test('stops the command if the agent fails after starting it', async () => {
   const { started, run } = await rig()
   const pid = () => Number(readFileSync(started, 'utf8')) || undefined
   const begin = () => eventually('its start', pid).then(() => Promise.reject(new Error('it fails')))

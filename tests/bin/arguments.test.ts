@@ -1,4 +1,4 @@
-/** The words of a command line become those that commander parses; what is wrong with them is said in etcdctl's sentences. */
+/** Tests how command-line arguments are normalized for commander, and that usage errors use etcdctl's messages. */
 import { Command } from 'commander'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -44,11 +44,11 @@ describe('options', () => {
     ['mk /q --in-order job', ['mk', '--in-order', '--', '/q', 'job']],
     ['export -o f', ['export', '--output=f', '--']],
     ['-o json export -o f', ['--output=json', 'export', '--output=f', '--']],
-  ])('%s', (line, words) => {
+  ])('normalizes "%s" for commander', (line, words) => {
     expect(read(line)).toEqual(words)
   })
 
-  test('of a switch the last word counts, which may say no', () => {
+  test('the last occurrence of a boolean flag wins, and can set it to false', () => {
     expect(read('get -q --quorum=false /a')).toEqual(['get', '--', '/a'])
     expect(read('get -q=0 -q=T /a')).toEqual(['get', '--quorum', '--', '/a'])
   })
@@ -88,20 +88,20 @@ describe('options', () => {
     ['--=x', 'bad flag syntax: --=x'],
     ['export --patience 11', 'invalid value "11" for flag -patience: Expected a whole number from 0 to 9.'],
     ['export f --nosuch', 'flag provided but not defined: -nosuch'],
-  ])('%s is wrong', (line, problem) => {
+  ])('rejects "%s" with a usage error', (line, problem) => {
     expect(read(line)).toEqual(problem)
   })
 })
 
-describe('arguments', () => {
-  test('of a command on keys may begin with a dash behind the key, and anywhere behind --', () => {
+describe('positional arguments', () => {
+  test('may begin with a dash after the key of a key command, or anywhere after --', () => {
     expect(read('set /a -5')).toEqual(['set', '--', '/a', '-5'])
     expect(read('set -- /a --ttl')).toEqual(['set', '--', '/a', '--ttl'])
     expect(read('set /a -- -o')).toEqual(['set', '--', '/a', '-o'])
     expect(read('get -')).toEqual(['get', '--', '-'])
   })
 
-  test('keep the -- in front of a command that exec-watch runs', () => {
+  test('keep the -- before the command that exec-watch runs', () => {
     expect(read('exec-watch -r /a -- sh -c x')).toEqual([
       'exec-watch',
       '--recursive',
@@ -115,7 +115,7 @@ describe('arguments', () => {
     expect(read('exec-watch -- /a -- sh')).toEqual(['exec-watch', '--', '/a', '--', 'sh'])
   })
 
-  test('reach the command as they are, whatever they are', async () => {
+  test('arbitrary strings after -- reach the command unchanged', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.string(), { maxLength: 2 }), async (args) => {
         const made = program()
@@ -147,11 +147,11 @@ test.each([
   ['nosuch', 'unknown nosuch in muster'],
   ['member nosuch', 'unknown nosuch in member'],
   ['help member nosuch', 'unknown nosuch in member'],
-])('"%s" is for: %s', (line, expected) => {
+])('the command line "%s" resolves to "%s"', (line, expected) => {
   expect(read(line)).toBe(expected)
 })
 
-test('durations are read as Go reads them', () => {
+test("parses durations with Go's syntax and rejects negative ones", () => {
   expect(['0', '2s', '1m30s', '1.5h', '300ms', '.5s', '+1s', '2us'].map(durationMs)).toEqual([
     0, 2000, 90_000, 5_400_000, 300, 500, 1000, 0.002,
   ])
@@ -161,13 +161,13 @@ test('durations are read as Go reads them', () => {
     expect(() => durationMs(wrong), wrong).toThrow('parse error')
 })
 
-test('times that pass are neither negative nor longer than a timer can run', () => {
+test('spanMs accepts durations from 0s to 24h and rejects all others', () => {
   expect(['0s', '1m', '24h'].map(spanMs)).toEqual([0, 60_000, 86_400_000])
   expect(() => spanMs('-1s')).toThrow('a duration is not negative')
   expect(() => spanMs('25h')).toThrow('expected 0s to 24h')
 })
 
-test('whole numbers are read as Go reads them', () => {
+test("parses integers with Go's syntax", () => {
   expect(['0', '5', '-5', '+5', '0x10', '010', '0o10', '0b11', '1_000'].map(integer)).toEqual([
     0, 5, -5, 5, 16, 8, 8, 3, 1000,
   ])

@@ -1,4 +1,4 @@
-/** The cache of compiled code: used when it is sound, and never in the way. */
+/** Tests the compiled code cache: a valid cache is used, and a broken cache never prevents a run. */
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
@@ -31,7 +31,7 @@ async function setUp() {
   return { part, cache, run, kept }
 }
 
-test('the first run keeps its code for its user alone, and the next one uses it', async () => {
+test('the first run writes a cache file with mode 0600, and the next run reuses it', async () => {
   const { run, kept } = await setUp()
   expect(await run()).toBe('one.cjs')
   const first = await stat(await kept())
@@ -40,7 +40,7 @@ test('the first run keeps its code for its user alone, and the next one uses it'
   expect((await stat(await kept())).ino).toBe(first.ino)
 })
 
-test('a changed script of the same length is compiled anew', async () => {
+test('recompiles a script whose content changed but whose length did not', async () => {
   const { part, run } = await setUp()
   await run()
   await writeFile(part, "exports.word = () => 'two'")
@@ -50,7 +50,7 @@ test('a changed script of the same length is compiled anew', async () => {
 test.each([
   ['changed', (bytes: Buffer) => Buffer.from(bytes.toString('latin1').replace('one', 'bad'), 'latin1')],
   ['cut short', (bytes: Buffer) => bytes.subarray(0, 5)],
-])('code that was %s is replaced, and not run', async (_, damage) => {
+])('a cache file that was %s is replaced instead of executed', async (_, damage) => {
   const { run, kept } = await setUp()
   await run()
   const sound = await readFile(await kept())
@@ -61,7 +61,7 @@ test.each([
   expect(await readFile(await kept())).not.toEqual(damaged)
 })
 
-test('a folder that cannot be written is no error', async () => {
+test('the script still runs when the cache directory is not writable', async () => {
   const { cache, run } = await setUp()
   await writeFile(cache, 'a file is in the way')
   expect(await run()).toBe('one.cjs')

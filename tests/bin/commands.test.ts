@@ -1,4 +1,4 @@
-/** The tool's commands on keys, watches and status, as processes against a member: what etcdctl's tests do not show. */
+/** Runs the CLI's key, watch and status commands as processes against a member. Covers behaviour that etcdctl's tests do not. */
 
 import { spawn } from 'node:child_process'
 import { rm } from 'node:fs/promises'
@@ -68,7 +68,7 @@ async function storeIndex(): Promise<number> {
 }
 
 describe('watch --forever', () => {
-  test('goes on over the end of its member, misses nothing, and says what happens', async () => {
+  test('resumes after the member restarts, misses no events and logs the reconnection', async () => {
     const watch = start(['watch', '-r', '-f', '-o', 'json', '--after-index', `${await storeIndex()}`, '/on'])
     await put('/on/a', '1')
     await watch.untilOutput(/"value":"1"/)
@@ -85,7 +85,7 @@ describe('watch --forever', () => {
     expect((await watch.exited).code).toBe(0)
   })
 
-  test('marks where changes were lost, and goes on behind it', async () => {
+  test('prints a resync marker when the history has been compacted, then continues', async () => {
     for (let n = 0; n < 30; n += 1) await put('/lost/a', `old ${n}`)
     const last = await storeIndex()
     const watch = start(['watch', '-f', '-o', 'json', '--after-index', '1', '/lost/a'])
@@ -96,7 +96,7 @@ describe('watch --forever', () => {
     expect(watch.stderr).toContain(`resync: changes up to index ${last} may be lost`)
   })
 
-  test('of one change a lost history is an error, as etcdctl has it', async () => {
+  test('a watch without --forever fails with error 401 on a compacted index, as in etcdctl', async () => {
     for (let n = 0; n < 30; n += 1) await put('/once/a', `${n}`)
     const { code, stderr } = await muster(['watch', '--after-index', '1', '/once/a'])
     expect([code, stderr]).toEqual([
@@ -105,7 +105,7 @@ describe('watch --forever', () => {
     ])
   })
 
-  test('ends when nobody reads any more', async () => {
+  test('exits with 141 when its stdout pipe is closed', async () => {
     const env = { ...process.env, MUSTER_ENDPOINTS: member.url, NODE_COMPILE_CACHE: COMPILE_CACHE }
     const child = spawn(NODE, [MUSTER, 'watch', '-f', '--after-index', `${await storeIndex()}`, '/pipe'], { env })
     onTestFinished(() => {
@@ -124,7 +124,7 @@ describe('watch --forever', () => {
   })
 })
 
-test('exec-watch runs the command for each change of a key, with what changed in its environment', async () => {
+test('exec-watch runs the command for each change and passes the key and value as environment variables', async () => {
   const from = `${await storeIndex()}`
   await put('/exec/a', 'first')
   await put('/exec/a', 'second')
@@ -145,7 +145,7 @@ test('exec-watch runs the command for each change of a key, with what changed in
   expect([nothing.code, nothing.stderr]).toEqual([1, 'exec: "/no/such/program": executable file not found in $PATH\n'])
 })
 
-test('a value from standard input keeps its bytes', async () => {
+test('set stores a value from stdin byte for byte', async () => {
   const bytes = Buffer.from('a\0é\n&=%+\n')
   const { code } = await withInput(['set', '/bytes'], bytes)
   const answer = await fetch(`${member.url}/v2/keys/bytes`)
@@ -153,7 +153,7 @@ test('a value from standard input keeps its bytes', async () => {
   expect([code, node.value]).toEqual([0, bytes.toString()])
 })
 
-test('a change of password creates no user', async () => {
+test('user passwd fails for an unknown user instead of creating the user', async () => {
   expect(await withInput(['user', 'passwd', 'nobody'], 'secret\n')).toEqual({
     code: 1,
     stdout: 'New password: \n',
@@ -161,7 +161,7 @@ test('a change of password creates no user', async () => {
   })
 })
 
-test('a write that a server may have got is not sent to another', async () => {
+test('a write that a server may have received is not retried on another server', async () => {
   const seen: string[] = []
   const urls = await Promise.all(
     ['one', 'two'].map(async (name) => {
@@ -185,12 +185,12 @@ test('a write that a server may have got is not sent to another', async () => {
   expect([...seen].sort()).toEqual(['one GET', 'two GET'])
 })
 
-test('a password comes from the first line of standard input, and a value from the rest', async () => {
+test('reads the password from the first line of stdin and the value from the remaining lines', async () => {
   const said = await withInput(['-u', 'ann', 'set', '/rest'], ' secret \nvalue\nof two lines')
   expect(said).toEqual({ code: 0, stdout: 'Password: \nvalue\nof two lines\n', stderr: '' })
 })
 
-test('two questions for a password take a line each, and a command that is started gets what follows', async () => {
+test('each password prompt consumes one line of stdin, and a child command receives the rest', async () => {
   const both = await withInput(['-u', 'ann', 'user', 'add', 'two'], 'old\nnew\n')
   expect([both.code, both.stdout]).toEqual([0, 'Password: \nNew password: \nUser two created\n'])
   // Where there is nothing to read both are empty, and the server wants a user to have one.
@@ -205,7 +205,7 @@ function execWatch(key: string, from: number, script: string, ...flags: readonly
   return start(['exec-watch', '-r', '--after-index', `${from}`, ...flags, key, '--', 'sh', '-c', script])
 }
 
-test('exec-watch does not pass off a value that no process can have as an empty one', async () => {
+test('exec-watch skips and reports a value that is too large for the environment or contains a NUL byte', async () => {
   await put('/exec/big', 'x')
   const from = await storeIndex()
   const child = execWatch('/exec', from, 'echo "<$ETCD_WATCH_VALUE>"')
@@ -217,7 +217,7 @@ test('exec-watch does not pass off a value that no process can have as an empty 
   await blind.untilOutput(/(<unset>\n){3}/)
 })
 
-test('exec-watch runs one command at a time, reports a failure, and tells of each key of a removed directory', async () => {
+test('exec-watch runs commands one at a time, reports failures and runs for each key of a deleted directory', async () => {
   const from = await storeIndex()
   for (const value of ['1', '2', '3']) await put('/order/d/a', value)
   await muster(['rm', '-r', '/order/d'])
@@ -229,7 +229,7 @@ test('exec-watch runs one command at a time, reports a failure, and tells of eac
   expect(child.stdout).toBe('set /order/d/a 1\nset /order/d/a 2\nset /order/d/a 3\ndelete /order/d/a\n')
 })
 
-test('exec-watch makes up for changes that the history has lost', async () => {
+test('exec-watch resyncs and reports the changes it missed when the history has been purged', async () => {
   for (const name of ['kept', 'changed', 'gone']) await put(`/lost/${name}`, 'old')
   const child = execWatch('/lost', await storeIndex(), 'echo $ETCD_WATCH_ACTION $ETCD_WATCH_KEY $ETCD_WATCH_VALUE')
   await put('/lost/kept', 'seen')
@@ -248,7 +248,7 @@ test('exec-watch makes up for changes that the history has lost', async () => {
   expect(child.stderr).toContain('resync')
 })
 
-test('a value that is not UTF-8 is refused, on standard input and as an argument', async () => {
+test('set rejects a value that is not UTF-8, both on stdin and as an argument', async () => {
   const piped = await withInput(['set', '/binary'], Buffer.from([0x30, 0x82, 0xff]))
   const script = `exec "$0" "$1" set /binary "$(printf '\\202\\377')"`
   const given = startChild('sh', ['-c', script, NODE, MUSTER], { env: { MUSTER_ENDPOINTS: member.url } })
@@ -257,7 +257,7 @@ test('a value that is not UTF-8 is refused, on standard input and as an argument
   expect((await fetch(`${member.url}/v2/keys/binary`)).status).toBe(404)
 })
 
-test('dots in a key or a name lead to no other resource', async () => {
+test('".." in a key or user name cannot reach another API resource', async () => {
   await put('/dots', 'x')
   expect(await muster(['get', '../../dots'])).toMatchObject({ code: 0, stdout: 'x\n' })
   expect((await muster(['user', 'remove', '../../keys/dots'])).code).toBe(1)
@@ -286,7 +286,7 @@ async function crowdWithGaps(): Promise<string> {
 }
 
 describe('status', () => {
-  test('a member that is well: a table without colours, and status 0', async () => {
+  test('prints an uncoloured table and exits with 0 for a healthy member', async () => {
     const { code, stdout, stderr } = await muster(['status'])
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toMatch(
@@ -296,12 +296,12 @@ describe('status', () => {
     expect(stdout).not.toContain('\x1b')
   })
 
-  test('colours can be had and refused', async () => {
+  test('honours FORCE_COLOR and NO_COLOR', async () => {
     expect((await muster(['status'], { FORCE_COLOR: '1' })).stdout).toContain('\x1b[1mNAME')
     expect((await muster(['status'], { NO_COLOR: '1' })).stdout).not.toContain('\x1b')
   })
 
-  test('as JSON, also with -o json', async () => {
+  test('prints JSON with --json or -o json', async () => {
     const [one, other] = [await muster(['status', '--json']), await muster(['-o', 'json', 'status'])]
     for (const { stdout } of [one, other]) {
       expect(JSON.parse(stdout)).toMatchObject({
@@ -312,7 +312,7 @@ describe('status', () => {
     }
   })
 
-  test('members that cannot be asked or did not start are named, and the status is 5', async () => {
+  test('lists unreachable and unstarted members and exits with 5', async () => {
     const endpoints = await crowdWithGaps()
     const { code, stdout } = await muster(['status', '--endpoints', endpoints])
     expect(code).toBe(5)
@@ -328,21 +328,21 @@ describe('status', () => {
     )
   })
 
-  test('nobody answers in time: status 2, with the code', async () => {
+  test('exits with 2 and prints MUSTER_CLIENT_TIMEOUT when no endpoint responds in time', async () => {
     const silent = await startOdd(() => undefined)
     const { code, stdout, stderr } = await muster(['status', '--timeout', '100ms', '--endpoints', silent.url])
     expect([code, stdout]).toEqual([2, ''])
     expect(stderr).toMatch(/did not answer in time \(MUSTER_CLIENT_TIMEOUT\)$/m)
   })
 
-  test('nobody there: status 2', async () => {
+  test('exits with 2 when no endpoint is reachable', async () => {
     const { code, stdout, stderr } = await muster(['status', '--endpoints', `127.0.0.1:${await freePort()}`])
     expect([code, stdout]).toEqual([2, ''])
     expect(stderr).toMatch(/^muster: cannot reach http.*\(MUSTER_CLIENT_UNREACHABLE\)$/m)
   })
 })
 
-test('lists that a server writes as null are empty ones', async () => {
+test('treats a null clientURLs list in a server response as empty', async () => {
   const members = [{ id: 'f4a457008d1441f2', name: '', peerURLs: ['http://m:1'], clientURLs: null }]
   const { url } = await startOdd((_request, response) => response.end(JSON.stringify({ members, id: 'f4' })))
   const unstarted = 'f4a457008d1441f2[unstarted]: peerURLs=http://m:1\n'

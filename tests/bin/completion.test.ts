@@ -1,4 +1,4 @@
-/** Completion scripts are made from the commands themselves, and are what their shells take. */
+/** Tests that the completion scripts are generated from the command definitions and are valid in their shells. */
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
@@ -35,7 +35,7 @@ function offeredBy(script: string, words: readonly string[]): readonly string[] 
   return said.split('\n').filter((word) => word !== '')
 }
 
-test('bash takes its script, and offers commands, their options, and values', async () => {
+test('the bash script is valid and completes commands, options and option values', async () => {
   const script = await scriptOf('bash')
   execFileSync('bash', ['-n', script])
   expect(offeredBy(script, [''])).toEqual(expect.arrayContaining(['get', 'status', 'member', 'import', '--endpoints']))
@@ -51,7 +51,7 @@ test('bash takes its script, and offers commands, their options, and values', as
   expect(offeredBy(script, ['exec-watch', '/a', '--', 'ls', '-'])).toEqual([])
 })
 
-test('every command that is offered is one, so the table of commands names them all', async () => {
+test('the completed commands match those in --help and in the command table of main.ts', async () => {
   const offered = offeredBy(await scriptOf('bash'), ['']).filter((word) => !word.startsWith('-'))
   const [, all = ''] = /All commands:(.*?)\n\n/s.exec(muster('--help')) ?? []
   const listed = [...all.matchAll(/\S {2,}(.+)/g)].flatMap(([, names = '']) => names.split(', '))
@@ -64,16 +64,16 @@ test('every command that is offered is one, so the table of commands names them 
 })
 
 // Skipped where zsh is not installed.
-test.skipIf(!isThere('zsh'))('zsh takes its script', async () => {
+test.skipIf(!isThere('zsh'))('the zsh script passes a syntax check', async () => {
   execFileSync('zsh', ['-n', await scriptOf('zsh')])
 })
 
 // Skipped where fish is not installed.
-test.skipIf(!isThere('fish'))('fish takes its script', async () => {
+test.skipIf(!isThere('fish'))('the fish script passes a syntax check', async () => {
   execFileSync('fish', ['--no-execute', await scriptOf('fish')])
 })
 
-test('zsh and fish get the same commands as bash', async () => {
+test('the zsh and fish scripts complete the same commands as the bash script', async () => {
   const offered = offeredBy(await scriptOf('bash'), ['']).filter((word) => !word.startsWith('-'))
   const zsh = muster('completion', 'zsh')
   const fish = muster('completion', 'fish')
@@ -83,7 +83,7 @@ test('zsh and fish get the same commands as bash', async () => {
   }
 })
 
-test('the script may be for another name, and for no other shell', () => {
+test('accepts a custom program name and rejects an unsupported shell', () => {
   expect(muster('completion', 'bash', 'etcdctl')).toMatch(/^complete -o default -F _etcdctl_complete etcdctl$/m)
   expect(() => muster('completion', 'tcsh')).toThrow(/choices are bash, zsh, fish/)
 })

@@ -1,4 +1,4 @@
-/** Which cluster a command talks to, and as whom: words, then variables, then DNS, then this machine. */
+/** Tests how a command chooses its cluster and credentials. The order of precedence is flags, environment variables, DNS, then localhost. */
 import dns from 'node:dns/promises'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -18,7 +18,7 @@ async function endpoints(words: Parameters<typeof connectionOf>[0] = {}): Promis
   return (await connectionOf(words)).endpoints.join()
 }
 
-test('endpoints: each source is asked only where those before it say nothing', async () => {
+test('takes endpoints from flags first, then environment variables, then the localhost default', async () => {
   expect(await endpoints()).toBe('http://127.0.0.1:2379,http://127.0.0.1:4001')
   const variables = ['ETCD_HOST', 'ETCD_MACHINES', 'ETCDCTL_PEERS', 'ETCDCTL_ENDPOINT', 'ETCDCTL_ENDPOINTS']
   for (const name of [...variables, 'MUSTER_ENDPOINTS']) {
@@ -32,7 +32,7 @@ test('endpoints: each source is asked only where those before it say nothing', a
   expect((await sourceConnectionOf({}, 'a:1, ')).endpoints).toEqual(['a:1'])
 })
 
-test('empty words and variables count as not given', async () => {
+test('treats empty flags and environment variables as unset', async () => {
   vi.stubEnv('MUSTER_ENDPOINTS', '')
   expect(await endpoints({ endpoints: '' })).toBe('http://127.0.0.1:2379,http://127.0.0.1:4001')
 })
@@ -40,7 +40,7 @@ test('empty words and variables count as not given', async () => {
 /** What a file has to look like to be read; whether it is any good shows when a connection is made. */
 const pem = (name: string): string => `-----BEGIN ${name}-----`
 
-test('users and files come from words, then MUSTER_, then ETCDCTL_, and never from what a member reads', async () => {
+test("takes user and TLS files from flags, then MUSTER_*, then ETCDCTL_*, ignoring the server's variables", async () => {
   const folder = await scratchDir()
   for (const name of ['ca', 'cert', 'key', 'other']) await writeFile(join(folder, name), pem(name))
   vi.stubEnv('ETCDCTL_USERNAME', 'old:1')
@@ -63,22 +63,22 @@ test('users and files come from words, then MUSTER_, then ETCDCTL_, and never fr
   })
 })
 
-test('the variables of the later etcdctl are known: a user and a password apart', async () => {
+test('supports ETCDCTL_USER and ETCDCTL_PASSWORD from newer etcdctl versions', async () => {
   vi.stubEnv('ETCDCTL_USER', 'ann')
   vi.stubEnv('ETCDCTL_PASSWORD', 'secret')
   expect(await connectionOf({})).toMatchObject({ auth: 'ann:secret' })
 })
 
-test('a certificate without its key is refused, and a file that is missing is named', async () => {
+test('rejects a certificate without a key, and names a missing file in the error', async () => {
   await expect(connectionOf({ certFile: '/c' })).rejects.toThrow('[key: , cert: /c]')
   await expect(connectionOf({ caFile: '/no/such/ca.pem' })).rejects.toThrow('/no/such/ca.pem')
 })
 
-test('a CA file without an end is refused by its name and its limit', async () => {
+test('rejects an oversized CA file with an error that gives its path and the size limit', async () => {
   await expect(connectionOf({ caFile: '/dev/zero' })).rejects.toThrow('/dev/zero has more than 4194304 bytes')
 })
 
-test('a limit of time is whole milliseconds, and no more than a timer can run for', async () => {
+test('rounds --timeout to whole milliseconds and caps it at the maximum timer delay', async () => {
   const timeoutMs = async (text: string) => (await connectionOf({ timeout: durationMs(text) })).timeoutMs
   expect(await Promise.all(['0', '2s', '1.001s', '1us', '1000h'].map(timeoutMs))).toEqual([
     ...[undefined, 2_000, 1_001, 1, 2 ** 31 - 1],
@@ -100,7 +100,7 @@ test.each([
     'http://h:1',
     'muster: skipping the endpoint http://***@g:2: expected http://HOST:PORT\n',
   ],
-])('the endpoints %s are %s', async (given, used, message?: string) => {
+])('normalizes the endpoints %s to %s', async (given, used, message?: string) => {
   const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   onTestFinished(() => stderr.mockRestore())
   expect(new Endpoints((await connectionOf({ endpoints: given })).endpoints, 'given').urls.join()).toBe(used)
@@ -108,14 +108,14 @@ test.each([
   expect(new Endpoints((await sourceConnectionOf({}, given)).endpoints, 'given').urls.join()).toBe(used)
 })
 
-test('a refused connection advises --endpoints only if no endpoint was given', async () => {
+test('suggests --endpoints after a refused connection only if no endpoint was given', async () => {
   await connectionOf({})
   expect(hintForError('connect: connection refused')).toContain('--endpoints')
   await connectionOf({ endpoints: 'h:1' })
   expect(hintForError('connect: connection refused')).toBeUndefined()
 })
 
-test('variables say nothing of a second cluster', async () => {
+test('environment variables do not apply to the connection to a second cluster', async () => {
   vi.stubEnv('MUSTER_ENDPOINTS', 'http://h:1')
   vi.stubEnv('MUSTER_USERNAME', 'ann:2')
   expect(await sourceConnectionOf({}, 'a:1,b:1')).toEqual({
@@ -126,7 +126,7 @@ test('variables say nothing of a second cluster', async () => {
   })
 })
 
-test('DNS tells the servers of a domain; insecure ones count only when asked for', async () => {
+test('discovers endpoints from DNS SRV records, and uses http ones only with --insecure-discovery', async () => {
   const server = await startDns({
     '_etcd-client-ssl._tcp.test': [{ host: 'one.test', port: 2379 }],
     '_etcd-client._tcp.test': [{ host: 'two.test', port: 4001 }],

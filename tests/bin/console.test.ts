@@ -1,4 +1,4 @@
-/** `muster console` as a process: what it opens, whom it serves, and how it ends. */
+/** Runs `muster console` as a process. Tests which URL it opens, which requests it serves and how it exits. */
 import { chmod, readFile, writeFile } from 'node:fs/promises'
 import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -38,7 +38,7 @@ async function serve(listener: RequestListener): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-test('it opens the console of the first member that has one', async () => {
+test('opens the browser at the first endpoint that serves a console', async () => {
   const folder = await scratchDir()
   const opened = join(folder, 'opened')
   await writeFile(join(folder, 'xdg-open'), `#!/bin/sh\nprintf %s "$1" >${opened}.new && mv ${opened}.new ${opened}\n`)
@@ -56,7 +56,7 @@ test('it opens the console of the first member that has one', async () => {
   expect(none.stderr).toContain(`${etcd} has no console: muster console --listen :8080 --endpoints ${etcd} serves one`)
 })
 
-test('it hands requests on as they are, to those that its own pages send, and ends when told', async () => {
+test('proxies same-origin requests, rejects cross-origin requests and exits with 0 on SIGTERM', async () => {
   const member = await startEcho()
   const child = start(['--no-open', '--cluster', `prod=http://127.0.0.1:1,${member}`])
   const [, url = ''] = await child.untilOutput(/^(http:\/\/127\.0\.0\.1:\d+)\/muster\/console\/$/m)
@@ -89,7 +89,7 @@ test('it hands requests on as they are, to those that its own pages send, and en
   expect(await child.exited).toEqual({ code: 0, signal: null })
 })
 
-test('it cuts the event stream of a member that has become unhealthy, so that the page asks another', async () => {
+test('closes the event stream of an unhealthy member so that the page reconnects to another member', async () => {
   let isHealthy = true
   const first = await serve((request, response) => {
     if (request.url === '/health') response.writeHead(isHealthy ? 200 : 503).end()
@@ -105,7 +105,7 @@ test('it cuts the event stream of a member that has become unhealthy, so that th
   expect(await (await follow()).json()).toMatchObject({ headers: { host: new URL(second).host } })
 })
 
-test('it answers under its own names only', async () => {
+test('returns 421 unless the Host header is a local or whitelisted name', async () => {
   const child = start(['--no-open', '--listen', ':0', '--host-whitelist', 'console.example', '--endpoints', 'a:1'])
   const [, port = ''] = await child.untilOutput(/^http:\/\/127\.0\.0\.1:(\d+)\//m)
   const { request } = await import('node:http')
@@ -125,7 +125,7 @@ test('it answers under its own names only', async () => {
   expect((await child.exited).code).toBe(0)
 })
 
-test('usage errors are reported, and nothing is started', async () => {
+test('exits with 2 for an invalid --cluster or --listen value', async () => {
   for (const words of [
     ['--cluster', 'prod'],
     ['--cluster', 'a=ftp://b'],

@@ -1,4 +1,4 @@
-/** How commands that log say why they end: with the code of the error, in the form of their log. */
+/** Tests that commands that write a log report a fatal error with its error code, in the configured log format. */
 import { expect, test } from 'vitest'
 import { NODE } from '../support/child.ts'
 import { MUSTER } from '../support/commands.ts'
@@ -8,7 +8,7 @@ test.each([
   ['register', '--file', '/nowhere/services.json'],
   ['registrator', '--file', '/nowhere/services.json'],
   ['ambassador', 'web=nowhere'],
-])('muster %s ends with one sentence and its code, or with one line of JSON', async (...words) => {
+])('muster %s reports a fatal error and its code on one line, as text or JSON', async (...words) => {
   const plain = startChild(NODE, [MUSTER, ...words])
   const json = startChild(NODE, [MUSTER, ...words, '--log-format', 'json']).mayFail()
   expect([(await plain.exited).code, (await json.exited).code]).toEqual([1, 1])

@@ -1,4 +1,4 @@
-/** What holds for every flag of both commands: a duration takes a unit, and no repeated value is lost in silence. */
+/** Tests rules for all flags of muster and musterd: durations accept a unit, and a repeated flag never drops a value silently. */
 import { expect, test } from 'vitest'
 import { parseCommandLine } from '../../bin/muster/cli/arguments.ts'
 import { fullProgram } from '../../bin/muster/main.ts'
@@ -10,7 +10,7 @@ import { parseValue } from '../../src/server/config/values.ts'
 const program = await fullProgram()
 const optionsOf = (command) => [...command.options, ...command.commands.flatMap(optionsOf)]
 
-test('durations are read as Go reads them', () => {
+test("parses durations with Go's syntax", () => {
   expect(['0', '1.1h', '1m30s', '.5s', '1500µs'].map((text) => parseDurationMs(text))).toEqual([
     0, 3_960_000, 90_000, 500, 1.5,
   ])
@@ -18,7 +18,7 @@ test('durations are read as Go reads them', () => {
     expect(parseDurationMs(text), text).toBeUndefined()
 })
 
-test('every duration takes a unit, and a bare number keeps its meaning', () => {
+test("every duration flag accepts a unit, and a bare number uses the flag's default unit", () => {
   const durations = optionsOf(program).filter(({ flags }) => /<(SECONDS|DURATION|MIN\[:MAX\])>/.test(flags))
   expect(durations.length).toBeGreaterThan(30)
   for (const { long, parseArg } of durations) {
@@ -39,11 +39,11 @@ test.for([
   ['set /a 1 --ttl 1 --ttl 1', []],
   ['register web --tag a --tag b --attr a=1 --attr b=1', []],
   ['role grant r --path /a --path /b', []],
-])('%s overrides %j', ([line, overridden]) => {
+])('parsing "%s" reports %j as the overridden flags', ([line, overridden]) => {
   expect(parseCommandLine(program, line.split(' '))).toMatchObject({ overridden })
 })
 
-test('musterd warns of a value that a later one replaces', () => {
+test('musterd warns when a repeated flag overrides an earlier value', () => {
   expect(loadConfig(['--name', 'a', '--name=b'], {})).toMatchObject({
     config: { name: 'b' },
     warnings: [expect.stringContaining('--name was given more than once')],

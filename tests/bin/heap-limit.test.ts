@@ -1,4 +1,4 @@
-/** The server gives V8's heap most of the memory that it may use, unless that would undo something of the user's. */
+/** Tests that the server gives the V8 heap most of its available memory, unless doing so would override the user's configuration. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -19,26 +19,26 @@ async function limitsOf(words: readonly string[], env: NodeJS.ProcessEnv = {}): 
   return options.filter((option) => String(option).startsWith('--max'))
 }
 
-test('the limit is raised, and the process stays the same', async () => {
+test('musterd raises the heap limit and keeps its process id', async () => {
   const mebibytes = Math.floor((allowedBytes() * HEAP_PERCENT) / 100 / 2 ** 20)
   expect(await limitsOf([])).toEqual([`--max-old-space-size=${mebibytes}`, expect.stringContaining('--max-heap-size')])
 })
 
-test('a limit that the user chose stays', async () => {
+test('keeps a heap limit that the user set in NODE_OPTIONS', async () => {
   expect(await limitsOf([], { NODE_OPTIONS: '--max_old_space_size=300' })).toEqual([])
 })
 
-test('a descriptor that the settings name stays open', async () => {
+test('does not re-exec to raise the heap limit when an option refers to an open file descriptor', async () => {
   expect(await limitsOf(['--log-output', '/dev/fd/2'])).toEqual([])
 })
 
-test('the launcher of the packages gives the heap the same share', () => {
+test('the packaged launcher script uses the same heap percentage as musterd', () => {
   const launcher = readFileSync(join(ROOT, 'scripts/package/musterd.sh'), 'utf8')
   expect(launcher).toContain(`--max-old-space-size-percentage=${HEAP_PERCENT} `)
 })
 
 test.for([[], [`--max-old-space-size-percentage=${HEAP_PERCENT}`]])(
-  '--memory-limit-bytes sizes heap and store (%#)',
+  "--memory-limit-bytes sets the heap size and the store's memory limit (case %#)",
   async (launcher) => {
     const [spec] = await planMembers(['m'], await scratchDir(), [`--memory-limit-bytes=${640 * 2 ** 20}`])
     const child = startChild(NODE, [...launcher, '--import', REPORT, MUSTERD, ...memberArgs(spec)])

@@ -1,4 +1,4 @@
-/** The tool's help, and the hints for usage errors. Nothing here needs a process or a server. */
+/** Tests the CLI's help and its hints for usage errors. These tests need no process or server. */
 import type { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { parseCommandLine } from '../../bin/muster/cli/arguments.ts'
@@ -25,7 +25,7 @@ function adviceOn(line: string): string | undefined {
   return hintForFlag(reading.command, reading.flag)
 }
 
-test('the overview describes a few commands first, and then names every command once, in small groups', () => {
+test('the overview describes the main commands, then lists every command once in groups of at most 8', () => {
   const [, , first = '', all = ''] = formatOverview(program).split('\n\n')
   const described = [...first.matchAll(/^ {2}(\S+) +\S/gm)].map(([, name]) => name)
   expect(described).toEqual(['set', 'get', 'ls', 'run', 'discover', 'apply', 'status', 'console', 'init'])
@@ -37,7 +37,7 @@ test('the overview describes a few commands first, and then names every command 
   ).toEqual([])
 })
 
-test('help uses the words of the trade, and explains every flag', () => {
+test('help text avoids nonstandard terms and describes every visible flag', () => {
   const odd =
     /\bauthorit|users (are )?on\b|\bwords\b|\b(un)?well\b|patience|processor|is whole|\bplace\b|those who sign/i
   expect(formatOverview(program)).not.toMatch(odd)
@@ -47,7 +47,7 @@ test('help uses the words of the trade, and explains every flag', () => {
   }
 })
 
-test.each(['import', 'export'])('%s still takes --patience, the earlier name of --retry-timeout', (name) => {
+test.each(['import', 'export'])('%s still accepts --patience, the old name of --retry-timeout', (name) => {
   for (const flag of ['--patience', '--retry-timeout']) {
     expect(parseCommandLine(program, [name, flag, '1'])).toEqual({
       kind: 'run',
@@ -81,6 +81,6 @@ test.each([
   ['get --prefix /a', 'keys form directories here: use -r with ls, rm or watch'],
   ['-w json get /a', 'use -o simple, extended or json'],
   ['get -x /a', undefined],
-])('the hint for "%s"', (line, advice) => {
+])('gives the expected hint, if any, for the invalid command line "%s"', (line, advice) => {
   expect(adviceOn(line)).toBe(advice)
 })

@@ -1,4 +1,4 @@
-/** A new user's mistakes, made with the real command: the error stays as etcdctl prints it, and one more line names the cure. */
+/** Runs the real CLI with mistakes that new users make. The error message matches etcdctl's, and one extra line suggests a fix. */
 
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -37,7 +37,7 @@ async function startTls(): Promise<string> {
   return `https://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-test('mistakes with commands, flags and keys', async () => {
+test("a wrong command, flag or key type prints etcdctl's error followed by a one-line hint", async () => {
   const { url } = await startRig()
   await clientOf([url], { timeoutMs: 30_000 }).set('/d/a', '1')
   const cases = [
@@ -57,7 +57,7 @@ test('mistakes with commands, flags and keys', async () => {
   }
 })
 
-test('auth enable says what guests may still do, its advice works, and a missing login is named', async () => {
+test('auth enable prints a working command to revoke guest access, and auth errors get a login hint', async () => {
   const url = (await startCluster({ members: 1 })).urls.join()
   await muster(url, 'user add root:secret')
   const cure = "-u root role revoke guest --path '/*' --readwrite"
@@ -89,7 +89,7 @@ describe.each([
   'env /a -- true',
   'ambassador web --listen :0',
 ])('muster %s', (line) => {
-  test('names --ca-file for an unknown CA, and https:// for a TLS port', async () => {
+  test('suggests --ca-file for an unknown CA, and https:// for a TLS port', async () => {
     const url = await startTls()
     const [untrusted, plain] = [start(url, line), start(url.replace('https:', 'http:'), line)]
     await untrusted.untilOutput(/signed by an unknown CA: give the CA's certificate with --ca-file/)
@@ -98,13 +98,13 @@ describe.each([
   })
 })
 
-test("import names the source's flag too", async () => {
+test("import also suggests --from-ca-file when the source's CA is unknown", async () => {
   const { url } = await startRig()
   const { stderr } = await muster(url, `import --once --from ${await startTls()}`)
   expect(stderr).toContain('--ca-file (--from-ca-file for the source)')
 })
 
-test('a server that has answered before is not suspected of using TLS', async () => {
+test('does not suggest https:// for a server that has already responded over http', async () => {
   let isDying = false
   const { url } = await startOdd((request, response) => (isDying ? request.socket.destroy() : response.end('{}')))
   const client = clientOf([url], { retry: { attemptsMax: 1 } })
@@ -115,7 +115,7 @@ test('a server that has answered before is not suspected of using TLS', async ()
   expect(hintForError((await errorOf(client.get('/a'))).message)).toBeUndefined()
 })
 
-test('a repeated flag adds its values, or says that it does not', async () => {
+test('a repeated list flag accumulates values, and a repeated single-value flag prints a warning', async () => {
   const { url } = await startRig()
   await muster(url, '--no-sync role add r')
   await muster(url, '--no-sync role grant r --path /a --path /b --read')
@@ -132,7 +132,7 @@ test.for([
   ['MUSTER_NO_SPACE', 'set /a 1', 'no space (delete keys'],
   ['MUSTER_NO_MEMORY', 'mkdir /d', 'no space (delete keys'],
   ['MUSTER_OVERLOADED', 'mk /a 1', 'too many requests'],
-] as const)('on %s, "%s" gives the reason and does not blame the leader', async ([refusal, line, reason]) => {
+] as const)('on %s, "%s" prints the real cause instead of a leader error', async ([refusal, line, reason]) => {
   const { url, http } = await startRig()
   http.member.refusal = refusal
   const { code, stderr } = await muster(url, `--no-sync ${line}`)

@@ -1,4 +1,4 @@
-/** What `muster import` says of a run that failed, and that no key speaks for it. */
+/** Tests the summary that `muster import` prints after a failed run, and that a key name cannot forge a line of output. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ProgressDisplay } from '../../bin/muster/cli/progress.ts'
 import { describePartialImport } from '../../bin/muster/transfer/import.ts'
@@ -10,11 +10,11 @@ test.each([
   [{ advanced: 1 }, /^No key was written, but the target's index was taken further\. Run .* again/],
   [{ advanced: 1, written: 1 }, /^What was copied stays\. Run .* again/],
   [{ events: 1 }, /^What was copied stays\./],
-])('after %j', (counts, said) => {
+])('reports what a failed import left in the target, given the counts %j', (counts, said) => {
   expect(describePartialImport({ ...newCounts(), ...counts })).toMatch(said)
 })
 
-test('a name with a line feed in it makes no line of its own, such as the verdict', () => {
+test('escapes control characters in key names so that they cannot forge a line of output', () => {
   const said: string[] = []
   const write = vi.spyOn(process.stdout, 'write').mockImplementation((text) => said.push(String(text)) > 0)
   onTestFinished(() => write.mockRestore())

@@ -1,4 +1,6 @@
-/** `muster lock` and `muster elect` run a command while they hold something, and end it when they do not. */
+/**
+ * Tests that `muster lock` and `muster elect` run a command while they hold the lock or leadership, and stop the command when they lose it.
+ */
 
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -40,7 +42,7 @@ async function rig() {
 }
 
 describe('muster lock', () => {
-  test('runs the command with the token in its environment and ends with its status', async () => {
+  test("passes the fencing token in the command's environment and exits with the command's status", async () => {
     const { client, muster } = await rig()
     const shown = muster('lock', 'job', '--', 'sh', '-c', 'echo $MUSTER_LOCK_NAME $MUSTER_LOCK_FENCE; exit 7')
     expect(await shown.exited).toMatchObject({ code: 7 })
@@ -51,7 +53,7 @@ describe('muster lock', () => {
     await next.unlock()
   })
 
-  test('lets one command run at a time, and says when it waits', async () => {
+  test('prints a message and waits while another client holds the lock', async () => {
     const { client, muster } = await rig()
     const held = await client.lock('/job')
     const waiting = muster('lock', '/job', '--', 'echo', 'mine')
@@ -62,7 +64,7 @@ describe('muster lock', () => {
     expect(waiting.stdout).toBe('mine\n')
   })
 
-  test('gives up in time with status 75, and leaves nothing in the queue', async () => {
+  test('exits with 75 when --wait expires and leaves no entry in the lock queue', async () => {
     const { client, muster } = await rig()
     const held = await client.lock('/job')
     for (const wait of ['0s', '100ms']) {
@@ -75,7 +77,7 @@ describe('muster lock', () => {
     await (await next).unlock()
   })
 
-  test('ends the command, and what it has started, when the lock is lost: with TERM, then with KILL', async () => {
+  test('stops the command and its children with SIGTERM, then SIGKILL, when the lock is lost', async () => {
     const { client, muster, wire } = await rig()
     const folder = await scratchDir()
     const script = `trap 'echo told' TERM; sh -c 'trap "" TERM; echo $$ >${folder}/inner; ${STAY}' & echo up; ${STAY}`
@@ -96,7 +98,7 @@ describe('muster lock', () => {
     await next.unlock()
   })
 
-  test('passes signals on to the command, and gives the lock back behind it', async () => {
+  test('forwards signals to the command and releases the lock after the command exits', async () => {
     const { client, muster } = await rig()
     const running = muster('lock', 'job', '--', 'sh', '-c', `trap 'exit 3' TERM; echo up; ${STAY}`)
     await running.untilOutput(/^up$/m)
@@ -105,7 +107,7 @@ describe('muster lock', () => {
     await (await client.lock('/job')).unlock()
   })
 
-  test('that is interrupted while it waits leaves nothing in the queue', async () => {
+  test('leaves no entry in the lock queue when terminated while waiting', async () => {
     const { client, muster } = await rig()
     const held = await client.lock('/job')
     const waiting = muster('lock', 'job', '--', 'true')
@@ -117,7 +119,7 @@ describe('muster lock', () => {
     await (await next).unlock()
   })
 
-  test('waits for longer than a timer can run, too', async () => {
+  test('accepts a --wait that exceeds the maximum timer delay', async () => {
     const { client, muster } = await rig()
     const held = await client.lock('/job')
     const waiting = muster('lock', '--wait', '1000h', 'job', '--', 'true')
@@ -126,7 +128,7 @@ describe('muster lock', () => {
     expect(await waiting.exited).toMatchObject({ code: 0 })
   })
 
-  test('says what is wrong by its status: no words 2, no cluster 69, no such command 127', async () => {
+  test('exits with 2 on a usage error, 69 if the cluster is unreachable and 127 if the command is not found', async () => {
     const { muster } = await rig()
     expect(await muster('lock', 'job').exited).toMatchObject({ code: 2 })
     expect(await muster('lock', '--ttl', '0', 'job', '--', 'true').exited).toMatchObject({ code: 2 })
@@ -144,7 +146,7 @@ describe('muster lock', () => {
     expect(negative.stderr).toContain('a duration is not negative')
   })
 
-  test('names the right that is missing where authentication is enabled', async () => {
+  test('exits with 77 and names the missing permission when access is denied', async () => {
     const { url } = await startWithUsersOn(['/jobs/*'])
     const env = { MUSTER_ENDPOINTS: url, MUSTER_USERNAME: 'al:a' }
     const allowed = startChild(NODE, [MUSTER, 'lock', '/jobs/nightly', '--', 'true'], { env })
@@ -161,7 +163,7 @@ describe('muster lock', () => {
 })
 
 describe('muster elect', () => {
-  test('runs the command while it leads; the next candidate leads when that one is killed', async () => {
+  test('runs the command while it is leader, and the next candidate takes over when it is killed', async () => {
     const { client, muster } = await rig()
     const words = ['elect', '--ttl', '2', 'boss']
     const command = ['--', 'sh', '-c', `echo $MUSTER_ELECT_ID $MUSTER_ELECT_FENCE; ${STAY}`]
@@ -177,7 +179,7 @@ describe('muster elect', () => {
     expect(await client.election('/boss').leader()).toBeUndefined()
   })
 
-  test('without a command says where it stands, and --listen who leads', async () => {
+  test('prints its own role when given no command, and the current leader with --listen', async () => {
     const { muster } = await rig()
     const listening = muster('elect', '--listen', 'boss')
     await listening.untilOutput(/^-$/m)
@@ -192,7 +194,7 @@ describe('muster elect', () => {
     expect(await muster('elect', 'boss').exited).toMatchObject({ code: 2 })
   })
 
-  test('says that nobody answers, and once that somebody does again', async () => {
+  test('logs once when the cluster is unreachable and once when it is reachable again', async () => {
     const { muster } = await rig()
     const port = await freePort()
     const listener = muster('--endpoints', `http://127.0.0.1:${port}`, 'elect', '--listen', 'x')
@@ -206,7 +208,7 @@ describe('muster elect', () => {
     expect(listener.stderr.match(/again$/gm)).toHaveLength(2)
   })
 
-  test('ends the command when the leadership is lost, and runs it again in a later term', async () => {
+  test('stops the command when leadership is lost and restarts it on re-election', async () => {
     const { client, muster } = await rig()
     const script = `echo $MUSTER_ELECT_FENCE; ${STAY}`
     const one = muster('elect', '--ttl', '2', 'boss', 'one', '--', 'sh', '-c', script)

@@ -1,4 +1,4 @@
-/** `muster healthcheck` says whether the member next to it is well, in one line and by its status. */
+/** Tests that `muster healthcheck` reports the health of the local member with one line of output and its exit status. */
 
 import { readFile } from 'node:fs/promises'
 import { createServer, type RequestListener, type Server } from 'node:http'
@@ -31,7 +31,7 @@ async function listening(server: Server): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-test('a member that says that it is healthy is healthy, wherever the environment says that it listens', async () => {
+test('healthcheck finds the member through ETCD_LISTEN_CLIENT_URLS and exits with 0 if it is healthy', async () => {
   const url = await fakeMember((request, response) => {
     response.end(request.url === '/health' ? '{"health":"true"}' : '')
   })
@@ -43,7 +43,7 @@ test('a member that says that it is healthy is healthy, wherever the environment
   })
 })
 
-test('a member that says that it is not is not', async () => {
+test('healthcheck exits with 1 when /health returns 503', async () => {
   const url = await fakeMember((_request, response) => response.writeHead(503).end('{"health":"false"}\n'))
   expect(await muster(['healthcheck', '--url', url])).toEqual({
     code: 1,
@@ -52,7 +52,7 @@ test('a member that says that it is not is not', async () => {
   })
 })
 
-test('words for all commands name the members to ask, and each has to be well', async () => {
+test('healthcheck checks every member in --endpoints and fails if any is unhealthy', async () => {
   const well = await fakeMember((_request, response) => response.end('{"health":"true"}'))
   const ill = await fakeMember((_request, response) => response.writeHead(503).end('{"health":"false"}'))
   const own = { MUSTER_LISTEN_CLIENT_URLS: ill }
@@ -68,7 +68,7 @@ test('words for all commands name the members to ask, and each has to be well', 
   })
 })
 
-test('a variable that names a cluster counts where none says where a member of this environment listens', async () => {
+test('healthcheck uses MUSTER_ENDPOINTS only when no variable sets the local listen URLs', async () => {
   const well = await fakeMember((_request, response) => response.end('{"health":"true"}'))
   const ill = await fakeMember((_request, response) => response.writeHead(503).end('{"health":"false"}'))
   expect(await muster(['healthcheck'], { MUSTER_ENDPOINTS: well })).toMatchObject({ code: 0, stderr: '' })
@@ -78,14 +78,14 @@ test('a variable that names a cluster counts where none says where a member of t
   })
 })
 
-test('nobody there is unhealthy, and the line says why', async () => {
+test('healthcheck exits with 1 and prints the cause when the connection is refused', async () => {
   const port = await freePort()
   const { code, stderr } = await muster(['healthcheck', '--url', `http://127.0.0.1:${port}`])
   expect(code).toBe(1)
   expect(stderr).toMatch(/^unhealthy: cannot ask: .*ECONNREFUSED.*\n$/)
 })
 
-describe('over https', () => {
+describe('healthcheck over https', () => {
   async function secureMember(): Promise<{ readonly url: string; readonly files: SideFiles }> {
     const authority = new TestAuthority()
     const files = await authority.writeSide(await scratchDir())
@@ -99,13 +99,13 @@ describe('over https', () => {
     return { url: (await listening(server)).replace('http:', 'https:'), files }
   }
 
-  test('a member is asked with the files that the words name', async () => {
+  test('uses the TLS files from --cacert, --cert and --key', async () => {
     const { url, files } = await secureMember()
     const words = ['--cacert', files.trustedCaFile, '--cert', files.certFile, '--key', files.keyFile]
     expect(await muster(['healthcheck', '--url', url, ...words])).toMatchObject({ code: 0, stderr: '' })
   })
 
-  test('a member is asked with the files that variables name, those of etcdctl or its own', async () => {
+  test("uses the TLS files from etcdctl's or the member's environment variables", async () => {
     const { url, files } = await secureMember()
     const env = {
       ETCDCTL_CA_FILE: files.trustedCaFile,
@@ -117,7 +117,7 @@ describe('over https', () => {
     expect(await muster(['healthcheck'], own)).toMatchObject({ code: 0, stderr: '' })
   })
 
-  test('members that --endpoints names are asked with the same files, and not trusted without', async () => {
+  test('uses the TLS flags for --endpoints too, and fails without --cacert', async () => {
     const { url, files } = await secureMember()
     const own = ['--cert', files.certFile, '--key', files.keyFile]
     const words = ['healthcheck', '--endpoints', url, ...own]
@@ -125,7 +125,7 @@ describe('over https', () => {
     expect(await muster(words)).toMatchObject({ code: 1, stderr: expect.stringContaining('certificate') })
   })
 
-  test('a member at a URL that was named is not trusted unless somebody vouches for it', async () => {
+  test('rejects the certificate of a --url member when no CA is given', async () => {
     const { url, files } = await secureMember()
     const { code, stderr } = await muster([
       'healthcheck',
@@ -140,7 +140,7 @@ describe('over https', () => {
     expect(stderr).toMatch(/^unhealthy: cannot ask: .*certificate/)
   })
 
-  test('a file that is missing is named', async () => {
+  test('names a missing CA file in the error', async () => {
     const { url } = await secureMember()
     const { code, stderr } = await muster(['healthcheck', '--url', url, '--cacert', '/no/such/ca.pem'])
     expect(code).toBe(1)
@@ -148,7 +148,7 @@ describe('over https', () => {
   })
 })
 
-test('a command that it does not know ends it with status 3, as etcdctl, an option with 2', async () => {
+test('exits with 3 for an unknown command, like etcdctl, and with 2 for an unknown healthcheck option', async () => {
   expect(await muster(['dance'])).toMatchObject({
     code: 3,
     stderr: expect.stringMatching(/^No help topic for 'dance'\n/),
@@ -156,13 +156,13 @@ test('a command that it does not know ends it with status 3, as etcdctl, an opti
   expect((await muster(['healthcheck', '--wrong'])).code).toBe(2)
 })
 
-test('whatever is wrong before the name of a command is answered with the help about all of them, and status 1', async () => {
+test('an unknown flag before the command name prints the top-level help and exits with 1', async () => {
   const { code, stdout, stderr } = await muster(['-x', 'get', '/a'])
   expect([code, stderr]).toEqual([1, 'flag provided but not defined: -x\n'])
   expect(stdout).toMatch(/^Incorrect Usage\. flag provided but not defined: -x\n\nUsage: muster [\s\S]* healthcheck,/)
 })
 
-test('--help and --version end it with status 0', async () => {
+test('--help and --version exit with 0', async () => {
   expect(await muster(['--version'])).toMatchObject({ code: 0, stdout: expect.stringMatching(/^muster \d+\.\d+/) })
   expect(await muster(['--help'])).toMatchObject({ code: 0, stdout: expect.stringContaining('healthcheck') })
 })

@@ -1,4 +1,4 @@
-/** The server's command: what it prints, and how it ends. What keeps it from starting is in `tests/e2e/process/start.test.ts`. */
+/** Tests the output and exit status of `musterd`. Startup failures are tested in `tests/e2e/process/start.test.ts`. */
 
 import { existsSync } from 'node:fs'
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
@@ -38,7 +38,7 @@ async function outcome(child: Child) {
 test.each([
   ['only its user may write there', 0o700, true],
   ['others may write there', 0o777, false],
-])('compiled code among temporary files, where %s', async (_, mode, isKept) => {
+])('caches compiled code in a temp directory only if the directory is private (%s)', async (_, mode, isKept) => {
   const temporary = await scratchDir()
   const name = `muster-cache-${process.geteuid?.()}`
   await mkdir(join(temporary, name))
@@ -50,8 +50,8 @@ test.each([
   expect((await readdir(join(temporary, name))).length > 0).toBe(isKept)
 })
 
-describe('words', () => {
-  test('--help and --version print to standard output and end with status 0', async () => {
+describe('command-line arguments', () => {
+  test('--help and --version print to stdout and exit with 0', async () => {
     expect(await outcome(musterd(['--version'], await scratchDir()))).toMatchObject({ code: 0, stderr: '' })
     const help = await outcome(musterd(['--help'], await scratchDir()))
     expect(help).toMatchObject({ code: 0, stderr: '' })
@@ -63,18 +63,21 @@ describe('words', () => {
     ['etcd', /^musterd \d/],
     ['musterd', /^musterd \d/],
     ['/usr/local/bin/etcdctl', /^muster \d/],
-  ])("a line that was written for an image of etcd's begins with its program: %s", async (program, said) => {
-    const { code, stdout } = await outcome(musterd([program, '--version'], await scratchDir()))
-    expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringMatching(said) })
-  })
+  ])(
+    "accepts the program name %s as the first argument, as in commands for etcd's Docker image",
+    async (program, said) => {
+      const { code, stdout } = await outcome(musterd([program, '--version'], await scratchDir()))
+      expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringMatching(said) })
+    },
+  )
 
-  test('the later etcdctl has a name of its own for a health check', async () => {
+  test('"etcdctl endpoint health" runs the health check', async () => {
     const words = ['etcdctl', 'endpoint', 'health', '--endpoints', `http://127.0.0.1:${await freePort()}`]
     const { code, stderr } = await outcome(musterd(words, await scratchDir()))
     expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringMatching(/^unhealthy: /) })
   })
 
-  test('a mistake is one sentence on standard error, and leaves no data directory behind', async () => {
+  test('an unknown option prints a short error to stderr and creates no data directory', async () => {
     const folder = await scratchDir()
     expect(await outcome(musterd(['--nane', 'x'], folder))).toEqual({
       code: 2,
@@ -85,10 +88,10 @@ describe('words', () => {
   })
 })
 
-describe('why it ends', () => {
+describe('fatal errors', () => {
   const sentence = /^cannot use ".*taken" as data directory: .*taken is a file$/
 
-  test('is one sentence with its code, and stands in the log too where that goes elsewhere', async () => {
+  test('are printed to stderr with their code, and also written to the log file', async () => {
     const folder = await scratchDir()
     await writeFile(join(folder, 'taken'), '')
     const words = [...(await flags()).words, '--data-dir=taken', '--log-outputs=log']
@@ -97,7 +100,7 @@ describe('why it ends', () => {
     expect(await readFile(join(folder, 'log'), 'utf8')).toMatch(/ fatal cannot use .* code=MUSTER_DATA_DIR_UNUSABLE\n$/)
   })
 
-  test('is one line of JSON where the log is JSON', async () => {
+  test('are printed as one line of JSON with --log-format=json', async () => {
     const folder = await scratchDir()
     await writeFile(join(folder, 'taken'), '')
     const words = [...(await flags()).words, '--data-dir=taken', '--log-format=json']
@@ -108,7 +111,7 @@ describe('why it ends', () => {
     })
   })
 
-  test('is one line of JSON for a mistake in other words, too', async () => {
+  test('a usage error is also printed as one line of JSON with --log-format=json', async () => {
     const { code, stderr } = await outcome(musterd(['-log-format', 'json', '--nane', 'x'], await scratchDir()))
     expect(code).toBe(2)
     expect(stderr).toMatch(/^[^\n]+\n$/)
@@ -117,7 +120,7 @@ describe('why it ends', () => {
 })
 
 describe('a single member', () => {
-  test('prints one line when it serves, and SIGTERM ends it in order with status 0', async () => {
+  test('prints one line when ready, and shuts down cleanly with status 0 on SIGTERM', async () => {
     const folder = await scratchDir()
     const { words, clients, peers } = await flags()
     const child = musterd([...words, '--name', 'one'], folder)
@@ -131,7 +134,7 @@ describe('a single member', () => {
     expect(await child.exited).toEqual({ code: 0, signal: null })
   })
 
-  test('a signal before it has its data ends it with status 0', async () => {
+  test('exits with 0 on a SIGTERM that arrives before its data is loaded', async () => {
     const folder = await scratchDir()
     const child = musterd([...(await flags()).words, '--name', 'one'], folder)
     // Its folder is made at the beginning of that; what follows takes longer than a look.
@@ -141,7 +144,7 @@ describe('a single member', () => {
     expect(await child.exited).toEqual({ code: 0, signal: null })
   })
 
-  test('two signals at once are one: npm passes on the Ctrl-C that the terminal has sent already', async () => {
+  test('treats two simultaneous signals as one, because npm forwards a Ctrl-C that the terminal already sent', async () => {
     const child = musterd((await flags()).words, await scratchDir())
     await child.untilOutput(/ready/)
     child.kill('SIGINT')
@@ -149,7 +152,7 @@ describe('a single member', () => {
     expect(await child.exited).toEqual({ code: 0, signal: null })
   })
 
-  test('a warning about an obsolete flag is logged, and it serves all the same', async () => {
+  test('logs a warning for an obsolete flag and still starts', async () => {
     const child = musterd([...(await flags()).words, '-enable-v2', '--logger', 'zap'], await scratchDir())
     await child.untilOutput(/ready/)
     child.kill('SIGTERM')

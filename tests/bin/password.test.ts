@@ -1,4 +1,4 @@
-/** A password is asked for where its answer is no output, and Ctrl-C or a signal at the prompt ends the command and nothing else. */
+/** Tests that the password prompt stays out of a command's output, and that Ctrl-C or a signal at the prompt ends only the command. */
 
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -21,12 +21,12 @@ async function rig() {
   return { folder, shell, url }
 }
 
-describe.skipIf(!hasTerminals())('on a terminal', () => {
+describe.skipIf(!hasTerminals())('the password prompt on a terminal', () => {
   test.each([
     { words: '-u root export', first: /^\{.*\}$/ },
     { words: '-u root status --json', first: /^\{"healthy":true,/ },
     { words: '-u al discover web -o env', first: /^WEB_COUNT=1$/ },
-  ])('the output of $words begins with no prompt', async ({ words, first }) => {
+  ])('does not appear in the redirected output of $words', async ({ words, first }) => {
     const { folder, shell } = await rig()
     const terminal = shell(`${TOOL} ${words} >$OUT/said`)
     await terminal.untilShown(/Password: /)
@@ -46,7 +46,7 @@ describe.skipIf(!hasTerminals())('on a terminal', () => {
     'import --from http://127.0.0.1:1',
     'get /a',
     'status',
-  ])('Ctrl-C at the prompt of %s ends it with 130, and the terminal shows again what is typed', async (words) => {
+  ])('Ctrl-C at the prompt of %s exits with 130 and restores terminal echo', async (words) => {
     const { shell } = await rig()
     const terminal = shell(`${TOOL} -u root ${words}; echo status $?; stty -a; ls $OUT`)
     await terminal.untilShown(/Password: /)
@@ -58,7 +58,7 @@ describe.skipIf(!hasTerminals())('on a terminal', () => {
     expect(terminal.shown).not.toContain('all')
   })
 
-  test('TERM at the prompt ends it with 143', async () => {
+  test('SIGTERM at the prompt exits with 143', async () => {
     const { shell } = await rig()
     const terminal = shell(`echo pid $$; exec ${TOOL} -u root lock a -- true`)
     const [, pid] = await terminal.untilShown(/pid (\d+)/)
@@ -68,7 +68,7 @@ describe.skipIf(!hasTerminals())('on a terminal', () => {
   })
 })
 
-test('a password that comes down a pipe leaves no prompt in the output', async () => {
+test('a password piped to stdin leaves no prompt in the output', async () => {
   const { url } = await rig()
   const line = `echo a | ${TOOL} -u al discover web -o env`
   const child = startChild('sh', ['-c', line], { env: { MUSTER_ENDPOINTS: url } })

@@ -1,4 +1,4 @@
-/** An endpoint with a path, as a reverse proxy serves the API: commands ask below that path, and nowhere else. */
+/** Tests an endpoint with a path prefix, as used behind a reverse proxy. Commands must send every request under that prefix. */
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'

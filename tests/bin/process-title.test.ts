@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { fullProgram } from '../../bin/muster/main.ts'
 import { withoutSecrets } from '../../bin/runtime/process-title.ts'
 
-test('the value of every option that takes a password or a header is hidden, in each spelling', async () => {
+test('masks the value of every password, header and token option, in every flag syntax', async () => {
   const below = (command) => [...command.options, ...command.commands.flatMap(below)]
   const secret = below(await fullProgram()).filter(({ flags }) => /PASSWORD|<HEADER>|<TOKEN>/.test(flags))
   const flags = secret.flatMap(({ short, long }) => [short, long, long.slice(1)]).filter(Boolean)
@@ -11,7 +11,7 @@ test('the value of every option that takes a password or a header is hidden, in 
     expect(withoutSecrets([flag, 'a:b', `${flag}=a:b`, 'web'])).toEqual([flag, '***', `${flag}=***`, 'web'])
 })
 
-test('so are the login and the query of a URL, and nothing else', () => {
+test('masks the credentials and query string of a URL and leaves other arguments unchanged', () => {
   const plain = ['--password-file', 'f', '--endpoints', 'https://a:2379', 'set', '/mail', 'ann@example.com']
   expect(withoutSecrets(plain)).toEqual(plain)
   expect(withoutSecrets(['--check=http://ann:p@ss@web/up?token=t'])).toEqual(['--check=http://***@web/up?***'])

@@ -1,4 +1,4 @@
-/** Times of the old registrator's command lines, and what is safe. */
+/** Tests how TTL flags from command lines of the original registrator are adjusted to safe values. */
 import { expect, test } from 'vitest'
 import { safeTtls } from '../../bin/muster/services/registrator-ttls.ts'
 
@@ -14,7 +14,7 @@ test.each([
   [{ ttl: 0, ttlRefresh: 0, resync: 0 }, { ttl: 30, ttlRefresh: 10, resync: 0 }, /using 30 s/],
   [{ ttl: 604_800, ttlRefresh: 60 }, { ttl: 86_400, ttlRefresh: 60 }, /longer than a day/],
   [{ resync: 604_800 }, { resync: 86_400 }, undefined],
-])('%j', (given, taken, note) => {
+])('resolves the flags %j to a safe TTL, refresh interval and resync interval', (given, taken, note) => {
   const { notes, ...times } = safeTtls(given, 60)
   expect(times).toMatchObject(taken)
   expect(notes).toEqual(note === undefined ? [] : [expect.stringMatching(note)])

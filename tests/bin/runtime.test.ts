@@ -1,4 +1,6 @@
-/** The parts that move a command to a newer Node.js. tests/containers/install.sh has them together, on the real Node.js 18 and 20. */
+/**
+ * Tests the components that switch a command to a newer Node.js. tests/containers/install.sh tests them together on real Node.js 18 and 20.
+ */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -12,7 +14,7 @@ import { NODE, ROOT } from '../support/child.ts'
 import { quoted } from '../support/commands.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
-test('the Node.js that is fetched first is the one that the tests run on', async () => {
+test('the preferred Node.js download is the version in package-lock.json', async () => {
   const { packages } = JSON.parse(await readFile(join(ROOT, 'package-lock.json'), 'utf8'))
   for (const platform of ['linux', 'darwin']) {
     for (const arch of ['x64', 'arm64']) {
@@ -22,7 +24,7 @@ test('the Node.js that is fetched first is the one that the tests run on', async
   }
 })
 
-describe('a command that was pointed at a runtime', () => {
+describe('a command script patched to use a downloaded Node.js runtime', () => {
   /** A package in a path with a space, whose runtime marks the environment, and a link to its command. */
   async function install() {
     const folder = await scratchDir()
@@ -44,14 +46,14 @@ describe('a command that was pointed at a runtime', () => {
     return rest
   }
 
-  test('runs on it in the same process, also through a link and after a move', async () => {
+  test('runs on that runtime in the same process, even through a symlink and after the package is moved', async () => {
     const { folder, root } = await install()
     await rename(root, join(folder, 'moved package'))
     await symlink('moved package/command.mjs', join(folder, 'link'))
     expect(await run(join(folder, 'link'), 'a b', '', '*')).toEqual(['yes', 'kept', 'a b', '', '*'])
   })
 
-  test('is still JavaScript, and is not changed a second time', async () => {
+  test('is still valid JavaScript, and patching it again changes nothing', async () => {
     const { command, runtime } = await install()
     const once = await readFile(command, 'utf8')
     rewriteLauncher(command, runtime)
@@ -59,14 +61,14 @@ describe('a command that was pointed at a runtime', () => {
     expect(await run(NODE, command, 'x')).toEqual([null, 'kept', 'x'])
   })
 
-  test("falls back to the machine's Node.js when the runtime was deleted", async () => {
+  test('falls back to the system Node.js when the runtime has been deleted', async () => {
     const { command, runtime } = await install()
     await rm(runtime)
     expect(await run(command)).toEqual([null, 'kept'])
   })
 })
 
-describe('the relay', () => {
+describe('the parent process that relays signals', () => {
   function relay(script: string) {
     const code = `import { relay } from ${JSON.stringify(join(ROOT, 'bin/runtime/relay.ts'))}
       process.env.WATCHDOG_PID = process.pid
@@ -75,7 +77,7 @@ describe('the relay', () => {
   }
   const STAY = 'console.log("pid", process.pid); setTimeout(() => {}, 60_000)'
 
-  test('passes signals on, and ends with the status of its child', async () => {
+  test("forwards signals and exits with its child's status", async () => {
     const signals = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2']
     const parent = relay(`for (const name of ${JSON.stringify(signals)}) process.on(name, () => console.log(name))
       process.on('SIGTERM', () => process.exit(7)); ${STAY}`)
@@ -88,30 +90,33 @@ describe('the relay', () => {
     expect(await parent.exited).toEqual({ code: 7, signal: null })
   })
 
-  test.each(['SIGTERM', 'SIGINT', 'SIGHUP'])('does not repeat a %s that went to the whole group', async (signal) => {
-    const parent = relay(`let count = 0, asked = 0
+  test.each(['SIGTERM', 'SIGINT', 'SIGHUP'])(
+    'does not forward a %s that was sent to the whole process group',
+    async (signal) => {
+      const parent = relay(`let count = 0, asked = 0
       process.on('${signal}', () => console.log('got', ++count))
       process.on('SIGUSR2', () => setImmediate(() => console.log('answer', ++asked, count))); ${STAY}`)
-    await parent.untilOutput(/^pid/)
-    let asked = 0
-    // The relay keeps the order of signals, so a repeated one would arrive before this question.
-    const count = async () => {
-      process.kill(parent.pid, 'SIGUSR2')
-      return Number((await parent.untilOutput(new RegExp(`answer ${++asked} (\\d+)`)))[1])
-    }
-    expect(await count()).toBe(0)
-    for (const [before, target] of [-parent.pid, parent.pid, -parent.pid].entries()) {
-      process.kill(target, signal)
-      await parent.untilOutput(new RegExp(`got ${before + 1}`))
-      expect(await count()).toBe(before + 1)
-    }
-  })
+      await parent.untilOutput(/^pid/)
+      let asked = 0
+      // The relay keeps the order of signals, so a repeated one would arrive before this question.
+      const count = async () => {
+        process.kill(parent.pid, 'SIGUSR2')
+        return Number((await parent.untilOutput(new RegExp(`answer ${++asked} (\\d+)`)))[1])
+      }
+      expect(await count()).toBe(0)
+      for (const [before, target] of [-parent.pid, parent.pid, -parent.pid].entries()) {
+        process.kill(target, signal)
+        await parent.untilOutput(new RegExp(`got ${before + 1}`))
+        expect(await count()).toBe(before + 1)
+      }
+    },
+  )
 
-  test.each(['SIGTERM', 'SIGKILL'])('dies of the %s that its child died of', async (signal) => {
+  test.each(['SIGTERM', 'SIGKILL'])('terminates with %s when that signal killed its child', async (signal) => {
     expect(await relay(`process.kill(process.pid, '${signal}')`).exited).toEqual({ code: null, signal })
   })
 
-  test('takes its child along when it is killed', async () => {
+  test('its child exits when the parent is killed with SIGKILL', async () => {
     const parent = relay(STAY).mayFail()
     await parent.untilOutput(/^pid/)
     process.kill(parent.pid, 'SIGKILL')
@@ -119,14 +124,14 @@ describe('the relay', () => {
     await expect.poll(() => parent.exit).toEqual({ code: null, signal: 'SIGKILL' })
   })
 
-  test("leaves systemd's watchdog to its child", async () => {
+  test('unsets WATCHDOG_PID so that its child can notify the systemd watchdog', async () => {
     const parent = relay('console.log(process.env.WATCHDOG_PID ?? "unset")')
     await parent.exited
     expect(parent.stdout).toBe('unset\n')
   })
 })
 
-describe('a fetched build', () => {
+describe('a downloaded Node.js build', () => {
   /** An `npm` whose registry has one package, with this script as its Node.js. */
   async function offer(script: string) {
     const [registry, home] = [await scratchDir(), await scratchDir()]
@@ -144,7 +149,7 @@ describe('a fetched build', () => {
   test.each([
     ['is kept if it runs', 'echo v26.0.0', ['node']],
     ['is dropped if it does not', 'exit 127', []],
-  ])('%s', async (_name, script, left) => {
+  ])('is run once to verify it, and %s', async (_name, script, left) => {
     const { home, release } = await offer(script)
     expect(fetchRelease(release, join(home, 'node'))).toBe(left.length > 0)
     expect(await readdir(home)).toEqual(left)

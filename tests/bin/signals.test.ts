@@ -1,8 +1,8 @@
-/** Which signal makes an agent stop waiting. */
+/** Tests which signal makes an agent cut its graceful shutdown short. */
 import { expect, test, vi } from 'vitest'
 import { SignalHandlers } from '../../bin/muster/programs/signals.ts'
 
-test('only the second, also if the program has ended by itself', () => {
+test('only the second SIGTERM cuts the shutdown short, even if the program has already exited', () => {
   const again = vi.fn()
   using signals = new SignalHandlers()
   signals.stop({ ending: AbortSignal.abort(), settings: {}, stop() {} }, again)

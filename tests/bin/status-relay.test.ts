@@ -16,7 +16,7 @@ async function status(endpoint: string, ...flags: readonly string[]) {
   return { code, stdout: child.stdout, text: child.stdout.replaceAll(/\s+/g, ' ') }
 }
 
-test('reports real members through one published port, from before the founding until one dies', async () => {
+test('reports on a real cluster through one reachable member, before bootstrap, when healthy and after a crash', async () => {
   const hidden = ['--advertise-client-urls', `http://127.0.0.1:${await deadPort()}`]
   const specs = await planMembers(['m1', 'm2', 'm3'], await scratchDir(), hidden)
   const [m1, m2, m3] = specs.map((spec) => new MemberProcess(spec)) as [MemberProcess, MemberProcess, MemberProcess]
@@ -51,7 +51,7 @@ test('reports real members through one published port, from before the founding 
   expect(degraded.text).toMatch(/! member m3 is down.* but not reachable from here: - m2: .* Start m3, or/)
 })
 
-describe('a member that only another member reaches', () => {
+describe('a member whose status is relayed by another member', () => {
   const WELL = { version: '1.3.0', leader: 'a1', term: 3, raftIndex: 100_000, storeIndex: 7, alarms: [] }
   const SILENT = { answers: 'silent', problem: 'nobody listens at http://m2:2380' }
 
@@ -99,7 +99,7 @@ describe('a member that only another member reaches', () => {
     expect(text).not.toContain('Start m2')
   })
 
-  test('is down if the reporter cannot reach it, even with --no-sync', async () => {
+  test('is reported as down if the relaying member cannot reach it, even with --no-sync', async () => {
     const { code, text } = await status(await reporter({ m2: SILENT }), '--no-sync')
     expect([code, text]).toEqual([
       5,
@@ -111,18 +111,18 @@ describe('a member that only another member reaches', () => {
     ['has no leader itself', { m1: { leader: null }, m2: SILENT }],
     ['is an etcd', { route: 404 }],
     ['refuses the login for its report', { route: 401 }],
-  ])('is not called down if the reporter %s', async (_, scenario) => {
+  ])('is not reported as down if the relaying member %s', async (_, scenario) => {
     const { code, text } = await status(await reporter(scenario))
     expect([code, text]).toEqual([5, expect.stringMatching(/ m2 b1 unreachable .* add it to --endpoints/)])
     expect(text).not.toContain('replace')
     expect(text.includes('there may be no majority')).toBe(scenario.m1 !== undefined)
   })
 
-  describe('whose URL leads to a starting process', () => {
+  describe('when its URL points to a process that is still starting', () => {
     const refusal = { errorCode: 301, cause: 'this member does not serve yet: loading the data, 40 % of it read' }
     const loading = () => startOdd((_request, response) => response.writeHead(500).end(JSON.stringify(refusal)))
 
-    test('is starting if the reporter cannot reach it', async () => {
+    test('is reported as starting if the relaying member cannot reach it', async () => {
       const { code, text } = await status(await reporter({ m2: SILENT, url: (await loading()).url }))
       expect([code, text]).toEqual([
         5,
@@ -130,14 +130,14 @@ describe('a member that only another member reaches', () => {
       ])
     })
 
-    test('is healthy if it tells the reporter that it serves', async () => {
+    test('is reported as healthy if the relaying member reports that it is serving', async () => {
       const { code } = await status(await reporter({ m2: { starting: null }, url: (await loading()).url }))
       expect(code).toBe(0)
     })
   })
 })
 
-test('reports a starting member that gives no reason', async () => {
+test('reports a starting member as loading its data when its response gives no reason', async () => {
   const body = JSON.stringify({ version: '1.3.0', member: { name: 'm1' }, role: 'loading' })
   const { url } = await startOdd((_request, response) => response.writeHead(503).end(body))
   const { code, text } = await status(url)

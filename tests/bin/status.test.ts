@@ -1,4 +1,4 @@
-/** `muster status` against three members: well and alive, and with everything that it takes for an alarm. */
+/** Tests `muster status` against three members: a real healthy cluster, and fake members for each condition that raises an alarm. */
 
 import { describe, expect, test } from 'vitest'
 import { NODE } from '../support/child.ts'
@@ -28,7 +28,7 @@ async function status(
   return { code, stdout: child.stdout }
 }
 
-test('three members that are well: the leader, no lag, sizes, status 0', async () => {
+test('prints roles, lag and sizes and exits with 0 for a healthy three-member cluster', async () => {
   const cluster = await startCluster({ members: 3 })
   const leader = await cluster.leader()
   const { code, stdout } = await status(cluster.urls)
@@ -43,7 +43,7 @@ test('three members that are well: the leader, no lag, sizes, status 0', async (
   expect(stdout).not.toContain('!')
 })
 
-describe('three members of which one', () => {
+describe('a three-member cluster in which one member differs', () => {
   const WELL: Told = { version: '1.3.0', clusterId: 'c1', leader: 'a1', learners: [], raftIndex: 100_000 }
 
   /** Three servers that tell what a member would; the third one tells something else. */
@@ -78,7 +78,7 @@ describe('three members of which one', () => {
     ],
     ['runs another version', { version: '2.0.0' }, /^! members run different versions$/m],
     ['is of another cluster', { clusterId: 'c2' }, /^! http.* and http.* are different\s+clusters/m],
-  ])('%s: an alarm that says so, and status 5', async (_, other, alarm) => {
+  ])('prints an alarm and exits with 5 when the member %s', async (_, other, alarm) => {
     const { code, stdout } = await status(await crowd(other))
     expect(code).toBe(5)
     expect(stdout).toContain('UNHEALTHY')
@@ -86,14 +86,14 @@ describe('three members of which one', () => {
     expect(stdout).toMatch(alarm)
   })
 
-  test('does not vote yet: it is shown as a learner, which is no alarm', async () => {
+  test('shows a non-voting member as a learner and raises no alarm', async () => {
     const { code, stdout } = await status(await crowd({ learners: ['c1'] }))
     expect(code).toBe(0)
     expect(stdout).toMatch(/^m2 +c1 +learner /m)
     expect(stdout).toMatch(/^m1 +b1 +follower /m)
   })
 
-  test('publishes a URL that cannot be reached from here: those that were given are asked', async () => {
+  test('falls back to the given endpoints when the advertised client URLs are unreachable', async () => {
     const dead = `http://127.0.0.1:${await deadPort()}`
     const urls = await crowd({}, dead)
     const all = await status(urls)
@@ -108,7 +108,7 @@ describe('three members of which one', () => {
   })
 })
 
-test('nothing is said of a leader when no member could be asked', async () => {
+test('reports the leader as unknown when no member is reachable', async () => {
   const members = [{ id: 'a1', name: 'm0', peerURLs: [], clientURLs: [`http://127.0.0.1:${await deadPort()}`] }]
   const odd = await startOdd((request, response) => {
     if (request.url === '/v2/members') response.end(JSON.stringify({ members }))

@@ -1,4 +1,7 @@
-/** What the tool says where TLS fails: a certificate that is wanted, a server without TLS, a key of another certificate. */
+/**
+ * Tests the CLI's messages for TLS failures: a missing client certificate, a server without TLS, and a key that does not match its
+ * certificate.
+ */
 
 import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:https'
@@ -39,8 +42,8 @@ async function startStrict() {
   return { url, asked, words: ['--ca-file', ca, '--endpoints', url] }
 }
 
-describe('a server that wants a client certificate', () => {
-  test('is told as one, and a change was surely not made', async () => {
+describe('a server that requires a client certificate', () => {
+  test('the CLI suggests --cert-file and reports that the write was not applied', async () => {
     const { url, asked, words } = await startStrict()
     const failure =
       'client: etcd cluster is unavailable or misconfigured; error #0: remote error: tls: certificate required\n'
@@ -59,7 +62,7 @@ describe('a server that wants a client certificate', () => {
     expect(asked).toEqual([])
   })
 
-  test('or another one than is shown: no reason is given, so it can only be guessed', async () => {
+  test('the CLI suggests checking the CA when the server drops an untrusted certificate without a reason', async () => {
     const { url, asked, words } = await startStrict()
     const folder = await scratchDir()
     const { cert, key } = new TestAuthority().issue()
@@ -71,7 +74,7 @@ describe('a server that wants a client certificate', () => {
     expect(stderr.endsWith(`\n${hint}muster: the change may have been made all the same\n`)).toBe(true)
   })
 
-  test('makes the client fail for sure, with the reason', async () => {
+  test('the client library fails with a definite error that names tls.cert and tls.key', async () => {
     const { url } = await startStrict()
     const client = clientOf([url], { tls: { ca: authority.cert }, retry: { attemptsMax: 1 } })
     const failed = await errorOf(client.set('/a', '1'))
@@ -82,7 +85,7 @@ describe('a server that wants a client certificate', () => {
   })
 })
 
-test('the client names its own option for an unknown CA, not a flag of Node.js', async () => {
+test("the client's error for an unknown CA suggests the tls.ca option, not a Node.js flag", async () => {
   const { url } = await startStrict()
   const failed = await errorOf(clientOf([url], { retry: { attemptsMax: 1 } }).get('/a'))
   const reason =
@@ -96,11 +99,11 @@ test.each([
   ['TLSV13_ALERT_CERTIFICATE_REQUIRED', 'certificate required'],
   ['SSL/TLS_ALERT_HANDSHAKE_FAILURE', undefined],
   ['WRONG_VERSION_NUMBER', undefined],
-])('%s is the refusal: %s', (name, refusal) => {
+])('maps the TLS error %s to the certificate rejection reason %s', (name, refusal) => {
   expect(certificateAlertOf(Object.assign(new Error('alert'), { code: `ERR_SSL_${name}` }))).toBe(refusal)
 })
 
-test('a server that speaks no TLS is told as one, once', async () => {
+test('prints one hint to use http:// when the server does not use TLS', async () => {
   const { url } = await startOdd((_request, response) => response.end('{}'))
   const secure = url.replace('http:', 'https:')
   const { code, stderr } = await muster(['--endpoints', secure, '--no-sync', 'set', '/a', '1'])
@@ -116,7 +119,7 @@ test('a server that speaks no TLS is told as one, once', async () => {
   })
 })
 
-test('a key of another certificate is told before anything is asked', async () => {
+test('reports a key that does not match the certificate before sending any request', async () => {
   const folder = await scratchDir()
   const [one, other] = [authority.issue(), authority.issue()]
   await Promise.all([writeFile(join(folder, 'cert'), one.cert), writeFile(join(folder, 'key'), other.key)])
@@ -127,7 +130,7 @@ test('a key of another certificate is told before anything is asked', async () =
 test.each([
   ['with its key', ['--cert-file', '--key-file']],
   ['alone', ['--cert-file']],
-])('a certificate that is not in PEM form is told with its file, given %s', async (_, flags) => {
+])('names the file of a certificate that is not in PEM format (certificate given %s)', async (_, flags) => {
   const file = join(await scratchDir(), 'cert.der')
   await writeFile(file, Buffer.from([0x30, 0x82, 0x01, 0x0a]))
   const { code, stderr } = await muster([...flags.flatMap((flag) => [flag, file]), 'get', '/a'])

@@ -1,4 +1,4 @@
-/** The commands for users, roles, services and authentication give nobody more access than was asked for. */
+/** Tests that the user, role, service and auth commands never grant more access than was requested. */
 import { spawnSync } from 'node:child_process'
 import { expect, onTestFinished, test } from 'vitest'
 import { membersWithOpenPeerPort } from '../../src/auth/procedures.ts'
@@ -30,7 +30,7 @@ async function start() {
   }
 }
 
-test('auth enable closes all keys to guests, keeps narrower rights, and changes nothing when it fails', async () => {
+test('auth enable revokes guest access to all keys, keeps narrower grants and changes nothing on failure', async () => {
   const { muster, status } = await start()
   const guest = { role: 'guest', permissions: { kv: { read: ['/*', '/services*'], write: ['*'] } } }
   await status('PUT', '/auth/roles/guest', guest)
@@ -49,37 +49,43 @@ test('auth enable closes all keys to guests, keeps narrower rights, and changes 
   expect(await ofGuests()).toEqual([401, 401, 404])
 })
 
-test.skipIf(!hasNamespaces)('logins and an open peer port go together only if that is accepted', async () => {
-  // As in the image, the member listens for peers on all addresses and advertises loopback. So it gets a network of its own.
-  const url = 'http://127.0.0.1:2379'
-  const muster = `${quoted(NODE, MUSTER)} --endpoints ${url} --timeout=30s --total-timeout=60s`
-  const read = `curl -s -o /dev/null -w '%{http_code}\\n' ${url}/v2/keys/`
-  const script = [
-    'ip link set lo up',
-    `${quoted(NODE, MUSTERD)} --listen-peer-urls http://0.0.0.0:2380 >log 2>&1 & pid=$!`,
-    `curl -sf -o /dev/null --retry 40 --retry-delay 1 --retry-all-errors ${url}/health`,
-    `${muster} user add root:r`,
-    `${muster} auth enable 2>&1; ${read}`,
-    `${muster} auth enable --allow-open-peer-port; ${read}`,
-    // Scripts that close the keys by themselves keep working.
-    `${muster} -u root:r role revoke guest --path '/*' --readwrite`,
-    `${muster} -u root:r member add b http://192.0.2.1:2380 2>&1`,
-    `${muster} -u root:r member add b http://192.0.2.1:2380 --allow-open-peer-port`,
-    // Now that it is accepted, only the cluster's own rule is in the way.
-    `${muster} -u root:r member add c http://192.0.2.2:2380 2>&1`,
-    'kill $pid; wait $pid',
-  ]
-  const child = startChild('unshare', ['-rn', 'sh', '-c', script.join('\n')], { cwd: await scratchDir(), group: true })
-  await child.exited
-  expect(child.stdout).toMatch(
-    /was not enabled.*--allow-open-peer-port\.\n200\nAuthentication Enabled\n401\nRole guest updated\n/s,
-  )
-  expect(child.stdout).toMatch(
-    /updated\nNothing was changed.*peer-port\.\nAdded member named b .*was added and has not started/s,
-  )
-})
+test.skipIf(!hasNamespaces)(
+  'auth enable and member add require --allow-open-peer-port when a peer port is unprotected',
+  async () => {
+    // As in the image, the member listens for peers on all addresses and advertises loopback. So it gets a network of its own.
+    const url = 'http://127.0.0.1:2379'
+    const muster = `${quoted(NODE, MUSTER)} --endpoints ${url} --timeout=30s --total-timeout=60s`
+    const read = `curl -s -o /dev/null -w '%{http_code}\\n' ${url}/v2/keys/`
+    const script = [
+      'ip link set lo up',
+      `${quoted(NODE, MUSTERD)} --listen-peer-urls http://0.0.0.0:2380 >log 2>&1 & pid=$!`,
+      `curl -sf -o /dev/null --retry 40 --retry-delay 1 --retry-all-errors ${url}/health`,
+      `${muster} user add root:r`,
+      `${muster} auth enable 2>&1; ${read}`,
+      `${muster} auth enable --allow-open-peer-port; ${read}`,
+      // Scripts that close the keys by themselves keep working.
+      `${muster} -u root:r role revoke guest --path '/*' --readwrite`,
+      `${muster} -u root:r member add b http://192.0.2.1:2380 2>&1`,
+      `${muster} -u root:r member add b http://192.0.2.1:2380 --allow-open-peer-port`,
+      // Now that it is accepted, only the cluster's own rule is in the way.
+      `${muster} -u root:r member add c http://192.0.2.2:2380 2>&1`,
+      'kill $pid; wait $pid',
+    ]
+    const child = startChild('unshare', ['-rn', 'sh', '-c', script.join('\n')], {
+      cwd: await scratchDir(),
+      group: true,
+    })
+    await child.exited
+    expect(child.stdout).toMatch(
+      /was not enabled.*--allow-open-peer-port\.\n200\nAuthentication Enabled\n401\nRole guest updated\n/s,
+    )
+    expect(child.stdout).toMatch(
+      /updated\nNothing was changed.*peer-port\.\nAdded member named b .*was added and has not started/s,
+    )
+  },
+)
 
-test('a member that does not report on its peer port is judged by its URLs', () => {
+test('infers from the peer URLs whether a peer port is open when the member does not report it', () => {
   const members = [
     { name: 'plain', peerURLs: ['https://a:2380', 'http://10.0.0.1:2380'] },
     { name: 'local', peerURLs: ['http://localhost:2380', 'http://127.0.0.2:2380', 'http://[::1]:2380'] },
@@ -89,7 +95,7 @@ test('a member that does not report on its peer port is judged by its URLs', () 
   expect(membersWithOpenPeerPort(members)).toEqual(['plain', 'unstarted'])
 })
 
-test('of two who add one user at once, one fails; and a taken name keeps its password', async () => {
+test('only one of two concurrent adds of a user succeeds, and adding an existing user keeps its password', async () => {
   const { muster, status } = await start()
   const add = (password) => status('PUT', '/auth/users/root?prevExist=false', { user: 'root', password })
   const statuses = await Promise.all([add('0'), add('1')])
@@ -101,7 +107,7 @@ test('of two who add one user at once, one fails; and a taken name keeps its pas
   expect(await status('GET', '/auth/roles', undefined, `root:${statuses.indexOf(201)}`)).toBe(200)
 })
 
-test('a role does not return to its former holders if muster removes it or creates it', async () => {
+test('users do not regain a deleted role when a role of the same name is created, if the CLI did either step', async () => {
   const { muster, status, rolesOf } = await start()
   const roles = ['by-add', 'by-remove', 'service:shop', 'service:bob', 'kept']
   for (const role of roles) await status('PUT', `/auth/roles/${role}`, { role })
@@ -116,7 +122,7 @@ test('a role does not return to its former holders if muster removes it or creat
   expect(await rolesOf('bob')).toEqual(['kept'])
 })
 
-test('no service is below another, in either order, and a token gets no more roles than were named', async () => {
+test('rejects nested service names, and a token for a user with more roles than --role lists', async () => {
   const { muster, status } = await start()
   const added = await Promise.all(['shop', 'prod/api/v2', 'shop-admin'].map((name) => muster(`service add ${name}`)))
   expect(added.map((said) => said[0])).toEqual(['0', '0', '0'])

@@ -1,11 +1,11 @@
-/** Registering and finding, by the library as programs have it, on muster and on a real etcd. */
+/** Tests service registration and discovery through the public client library, against muster and a real etcd. */
 import { expect, onTestFinished, test } from 'vitest'
 import { type InstanceList, MusterClient } from '../../src/entry/client.ts'
 import { eventually } from '../support/eventually.ts'
 import { describeOnStores } from '../support/store-servers.ts'
 
 describeOnStores('a service', (server) => {
-  test('that is registered is found with its record, leaves when it drains, comes back, and is gone when it is closed', async () => {
+  test('is discovered after it registers, is omitted while it drains, and disappears when it is closed', async () => {
     const client = new MusterClient({ endpoints: [server.url] })
     onTestFinished(() => client.close())
     const over = new AbortController()

@@ -1,4 +1,4 @@
-/** Finding a service's instances, in every layout that can be read, and as they change. */
+/** Tests discovery of a service's instances in every readable layout, both once and as they change. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { type DiscoverOptions, discover, discoverNow, type InstanceList } from '../../src/catalog/discover.ts'
 import { keysOf } from '../../src/catalog/layouts/keys.ts'
@@ -40,9 +40,9 @@ function followed({ client }: StoreWire, options: DiscoverOptions = {}): Instanc
 
 const idsOf = (list: InstanceList | undefined): readonly string[] | undefined => list?.instances.map(({ id }) => id)
 
-describe('now', () => {
+describe('one-time discovery with discoverNow()', () => {
   for (const layout of ['registrator', 'json', 'skydns2'] as const) {
-    test(`${layout}: an instance is found with all that was said of it`, async () => {
+    test(`returns all fields of an instance stored in the ${layout} layout`, async () => {
       const { client } = await startRig()
       const one = instance('a', { tags: ['eu'], attrs: { zone: '1' }, since: '2030-01-01T00:00:00Z', weight: 7 })
       await announce({ direct: client }, one, layout)
@@ -50,7 +50,7 @@ describe('now', () => {
     })
   }
 
-  test('what registrator and docker-register write is found, and what is no instance is passed over', async () => {
+  test('finds instances written by registrator and docker-register, and skips other keys', async () => {
     const { client } = await startRig()
     await client.set('/services/Web/host1:web:80', '10.0.0.7:49153')
     await client.set('/services/Web/note', 'to be removed')
@@ -64,7 +64,7 @@ describe('now', () => {
     expect((await discoverNow(client, 'Web', { prefix: '/backends' })).instances).toMatchObject([{ host: '10.0.0.9' }])
   })
 
-  test('those who drain or are critical are shown only to those who ask for all', async () => {
+  test('returns draining and critical instances only with healthyOnly: false', async () => {
     const { client } = await startRig()
     await announce({ direct: client }, instance('a', { status: 'draining' }), 'registrator')
     await announce({ direct: client }, instance('b', { status: 'critical' }), 'registrator')
@@ -73,7 +73,7 @@ describe('now', () => {
     expect(idsOf(await discoverNow(client, 'api', { healthyOnly: false }))).toEqual(['a', 'b', 'c'])
   })
 
-  test('lower priorities come first, then ids in order', async () => {
+  test('sorts instances by ascending priority, then by id', async () => {
     const { client } = await startRig()
     for (const [id, priority] of [
       ['c', 10],
@@ -84,7 +84,7 @@ describe('now', () => {
     expect(idsOf(await discoverNow(client, 'api'))).toEqual(['z', 'b', 'c'])
   })
 
-  test('a service that nobody announces has no instances; a name that is none is refused', async () => {
+  test('returns no instances for an unknown service, and rejects an invalid service name', async () => {
     const { client } = await startRig()
     expect(idsOf(await discoverNow(client, 'api'))).toEqual([])
     for (const name of ['_meta', 'a/_meta', '..', '']) {
@@ -93,8 +93,8 @@ describe('now', () => {
   })
 })
 
-describe('followed', () => {
-  test('an address is never shown without its record, however late that is told', async () => {
+describe('continuous discovery with discover()', () => {
+  test("never yields an address without its metadata record, even if the record's event is delayed", async () => {
     const { client, direct } = await startStoreWire()
     const told = Promise.withResolvers<void>()
     // Records are followed as over a connection that hangs.
@@ -125,7 +125,7 @@ describe('followed', () => {
     expect([...new Set(weights)].sort()).toEqual(['a 7', 'a 8', 'old 100'])
   })
 
-  test('each change is a list: added, drained, removed', async () => {
+  test('yields a new list when an instance is added, drained or removed', async () => {
     const wire = await startStoreWire()
     const lists = followed(wire)
     await eventually('the first list', () => lists.length === 1)
@@ -141,7 +141,7 @@ describe('followed', () => {
     await eventually('nobody', () => lists.at(-1)?.instances.length === 0)
   })
 
-  test('heartbeats, and changes that change nothing, are not told', async () => {
+  test('yields no new list for TTL refreshes or for writes that change nothing', async () => {
     const wire = await startStoreWire()
     await announce(wire, instance('a'), 'registrator')
     const lists = followed(wire)
@@ -156,7 +156,7 @@ describe('followed', () => {
     expect(new Set(lists.map(({ instances }) => JSON.stringify(instances))).size).toBe(lists.length)
   })
 
-  test('while the store is away the last list stands and is marked, and what was missed is told afterwards', async () => {
+  test('marks the last list as stale while the store is unreachable, and catches up afterwards', async () => {
     const wire = await startStoreWire()
     await announce(wire, instance('a'), 'registrator')
     const lists = followed(wire)
@@ -170,7 +170,7 @@ describe('followed', () => {
     expect(lists.every(({ instances }) => instances.length > 0)).toBe(true)
   })
 
-  test('a store that is away from the beginning gives no list, and the first one when it comes', async () => {
+  test('yields no list until the store is reachable for the first time', async () => {
     const wire = await startStoreWire()
     await announce(wire, instance('a'), 'registrator')
     wire.takeStoreAway()
@@ -193,7 +193,7 @@ describe('followed', () => {
     expect(idsOf(lists[0])).toEqual(['a'])
   })
 
-  test('it ends with its signal, with the client, and with the loop that reads it', async () => {
+  test('ends when its signal aborts, the consuming loop breaks or the client closes', async () => {
     const wire = await startStoreWire()
     const over = new AbortController()
     for await (const _ of discover(wire.client, 'api', { signal: over.signal })) over.abort()

@@ -1,4 +1,4 @@
-/** The keys of each layout, and reading them back. */
+/** Tests the keys that each layout writes for an instance, and how an instance is read back from them. */
 import { describe, expect, test } from 'vitest'
 import { keysOf, parseLayouts } from '../../src/catalog/layouts/keys.ts'
 import type { LayoutName } from '../../src/catalog/layouts/layout.ts'
@@ -12,28 +12,31 @@ function shown(instance: ServiceInstance, ...layouts: readonly LayoutName[]): re
   return keysOf(instance, layouts, place).map(({ path, value, kind }) => `${kind} ${path} ${value}`)
 }
 
-describe('keys', () => {
-  test('registrator: the record before the address, hidden beside it', () => {
+describe('keys written for an instance', () => {
+  test('the registrator layout writes the record under _meta first, then the address', () => {
     expect(shown(api, 'registrator')).toEqual([
       `own /services/api/_meta/web1:api:80 ${renderRecord(api)}`,
       'own /services/api/web1:api:80 10.0.0.5:32768',
     ])
   })
 
-  test.each(['critical', 'draining'] as const)('registrator: a %s instance keeps its record alone', (status) => {
-    const paths = keysOf({ ...api, status }, ['registrator'], place).map(({ path }) => path)
-    expect(paths).toEqual(['/services/api/_meta/web1:api:80'])
-  })
+  test.each(['critical', 'draining'] as const)(
+    'the registrator layout writes only the record, and no address, for a %s instance',
+    (status) => {
+      const paths = keysOf({ ...api, status }, ['registrator'], place).map(({ path }) => path)
+      expect(paths).toEqual(['/services/api/_meta/web1:api:80'])
+    },
+  )
 
-  test('json: the record at the place of the address', () => {
+  test("the json layout writes the record as the value of the instance's key", () => {
     expect(shown(api, 'json')).toEqual([`own /services/api/web1:api:80 ${renderRecord(api)}`])
   })
 
-  test('skydns2: labels of DNS below the reversed domain', () => {
+  test('the skydns2 layout writes the record under DNS labels below the reversed domain', () => {
     expect(shown(api, 'skydns2')).toEqual([`own /skydns/local/cluster/api/web1-api-80 ${renderRecord(api)}`])
   })
 
-  test('skydns2: long ids become labels of at most 63 characters that differ', () => {
+  test('the skydns2 layout shortens long ids to distinct labels of at most 63 characters', () => {
     const label = (id: string): string =>
       keysOf({ ...api, id }, ['skydns2'], place)[0]
         ?.path.split('/')
@@ -44,21 +47,21 @@ describe('keys', () => {
     expect(label(':::')).toMatch(/^[a-z0-9]+$/)
   })
 
-  test('backends: the exposed port for all, twelve characters for each', () => {
+  test('the backends layout writes one shared port key, and a key with a 12-character id per instance', () => {
     expect(shown(api, 'backends')).toEqual([
       'common /backends/api/port 80',
       expect.stringMatching(/^own \/backends\/api\/[0-9a-f]{12} 10\.0\.0\.5:32768$/),
     ])
   })
 
-  test('vulcand: a backend that is left alone, a server that is ours', () => {
+  test('the vulcand layout writes a shared backend key and one server key per instance', () => {
     expect(shown(api, 'vulcand')).toEqual([
       'shared /vulcand/backends/api/backend {"Type":"http"}',
       'own /vulcand/backends/api/servers/web1:api:80 {"URL":"http://10.0.0.5:32768"}',
     ])
   })
 
-  test('traefik1: one directory that lives and goes as a whole', () => {
+  test('the traefik1 layout writes one directory per instance, with weight and url keys', () => {
     expect(shown({ ...api, host: '::1', attrs: { scheme: 'https' } }, 'traefik1')).toEqual([
       'directory /traefik/backends/api/servers/web1:api:80 ',
       'inside /traefik/backends/api/servers/web1:api:80/weight 100',
@@ -66,12 +69,12 @@ describe('keys', () => {
     ])
   })
 
-  test('an instance that is not well has no address in any layout', () => {
+  test('layouts other than registrator write no keys for a critical instance', () => {
     const all: readonly LayoutName[] = ['json', 'skydns2', 'backends', 'vulcand', 'traefik1']
     expect(keysOf({ ...api, status: 'critical' }, all, place)).toEqual([])
   })
 
-  test('layouts are combined, and named with care', () => {
+  test('parseLayouts removes duplicates and rejects unknown or conflicting layouts', () => {
     expect(parseLayouts('registrator, skydns2,registrator')).toEqual(['registrator', 'skydns2'])
     expect(() => parseLayouts('consul')).toThrow(/expected one or more of registrator/)
     expect(() => parseLayouts('toString')).toThrow(/unknown layout/)
@@ -79,34 +82,34 @@ describe('keys', () => {
   })
 })
 
-describe('reading back', () => {
+describe('readInstance', () => {
   const meta = renderRecord({ ...api, tags: ['v2'] })
 
-  test('an address with its record', () => {
+  test('combines an address with its metadata record', () => {
     expect(readInstance('api', api.id, '10.0.0.5:32768', meta)).toEqual({ ...api, tags: ['v2'] })
   })
 
-  test('an address that somebody else wrote, without a record, passes', () => {
+  test('treats an address without a metadata record as a passing instance', () => {
     const read = readInstance('api', 'x', '[::1]:80', undefined)
     expect(read).toMatchObject({ host: '::1', port: 80, status: 'passing' })
   })
 
-  test('an address wins over the one in its record', () => {
+  test('prefers the address key to the address in the metadata record', () => {
     expect(readInstance('api', api.id, '10.0.0.9:1', meta)).toMatchObject({ host: '10.0.0.9', port: 1, tags: ['v2'] })
   })
 
-  test('a record of layout json', () => {
+  test('parses a record in the json layout', () => {
     expect(readInstance('api', api.id, renderRecord(api), undefined)).toEqual(api)
   })
 
-  test('a record without address counts only when it says that it is not for traffic', () => {
+  test('ignores a record without an address key unless its status is draining or critical', () => {
     expect(readInstance('api', api.id, undefined, meta)).toBeUndefined()
     expect(readInstance('api', api.id, undefined, renderRecord({ ...api, status: 'draining' }))?.status).toBe(
       'draining',
     )
   })
 
-  test('nothing that tells of an instance is none', () => {
+  test('returns undefined for a missing or invalid address, and ignores a malformed record', () => {
     expect(readInstance('api', 'x', undefined, undefined)).toBeUndefined()
     expect(readInstance('api', 'x', 'hello', undefined)).toBeUndefined()
     expect(readInstance('api', 'x', '10.0.0.1:80', 'broken')).toMatchObject({ host: '10.0.0.1', port: 80 })

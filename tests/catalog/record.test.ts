@@ -1,4 +1,4 @@
-/** The record of an instance, names and addresses. */
+/** Tests instance records, service names, instance ids and addresses. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { formatAddress, instanceId, parseAddress, serviceName } from '../../src/catalog/names.ts'
@@ -27,8 +27,8 @@ const instances: fc.Arbitrary<ServiceInstance> = fc.record({
   agent: fc.string(),
 })
 
-describe('a record', () => {
-  test('reads back as it was written', () => {
+describe('instance records', () => {
+  test('a record survives a round trip through renderRecord and parseRecord', () => {
     fc.assert(
       fc.property(instances, (instance) => {
         expect(parseRecord('api', 'i', renderRecord(instance))).toEqual({ ...instance, attrs: { ...instance.attrs } })
@@ -36,7 +36,7 @@ describe('a record', () => {
     )
   })
 
-  test('has the fields of a SkyDNS record, and those of the specification, in one order', () => {
+  test("renderRecord writes the SkyDNS fields and muster's own fields in a fixed order", () => {
     const text = renderRecord(makeInstance({ ...plain, tags: ['v2', 'eu'], attrs: { region: 'eu' } }))
     expect(text).toBe(
       '{"host":"10.0.0.5","port":32768,"priority":10,"weight":100,"text":"","ttl":30,"id":"web1:api:80","name":"api",' +
@@ -44,7 +44,7 @@ describe('a record', () => {
     )
   })
 
-  test('is read with unknown fields, without optional ones, and with nonsense in them', () => {
+  test('parseRecord tolerates unknown fields, and optional fields that are missing or invalid', () => {
     const read = parseRecord(
       'api',
       'x',
@@ -63,17 +63,17 @@ describe('a record', () => {
   })
 
   test.each(['', 'x', '[]', 'null', '{}', '{"host":"","port":1}', '{"host":"h","port":0}', '{"host":"h","port":"80"}'])(
-    'is none: %s',
+    'parseRecord returns undefined for the invalid record %s',
     (text) => expect(parseRecord('api', 'x', text)).toBeUndefined(),
   )
 
-  test('that is too large is neither made nor read', () => {
+  test('an oversized record is rejected when it is created and when it is parsed', () => {
     const attrs = { a: 'x'.repeat(70_000) }
     expect(() => makeInstance({ ...plain, attrs })).toThrow(/longer than/)
     expect(parseRecord('api', 'x', JSON.stringify({ ...plain, attrs }))).toBeUndefined()
   })
 
-  test('has bounds', () => {
+  test('makeInstance rejects an invalid port, host or weight, and too many tags', () => {
     expect(() => makeInstance({ ...plain, port: 0 })).toThrow(/not a valid port/)
     expect(() => makeInstance({ ...plain, host: 'a b' })).toThrow(/not a valid host/)
     expect(() => makeInstance({ ...plain, weight: 1.5 })).toThrow(/weight/)
@@ -81,17 +81,17 @@ describe('a record', () => {
   })
 })
 
-describe('names', () => {
+describe('service names, instance ids and addresses', () => {
   test.each(['cAdvisor', 'production/api', 'CustomerDB', 'nginx@sha256', 'My App', 'a%20b', 'grün'])(
-    'of services stay as they are written: %s',
+    'keeps the service name %s unchanged',
     (name) => expect(serviceName(name)).toBe(name),
   )
 
-  test('slashes that make no directory do not count', () => {
+  test('removes leading, trailing and repeated slashes from a service name', () => {
     expect(serviceName('/a//b/')).toBe('a/b')
   })
 
-  test('may hide where somebody else chose them, but stand in the place of no record', () => {
+  test('allows a leading underscore or a slash with asWritten, but still rejects the reserved name _meta', () => {
     expect(serviceName('_hidden', { asWritten: true })).toBe('_hidden')
     expect(instanceId('a/b', { asWritten: true })).toBe('a/b')
     expect(() => serviceName('web/_meta', { asWritten: true })).toThrow(/reserved/)
@@ -99,21 +99,27 @@ describe('names', () => {
   })
 
   test.each(['', '/', '_hidden', 'a/_b', '.', '..', 'a/../b', 'x'.repeat(300)])(
-    'of services cannot be "%s"',
+    'rejects the service name "%s"',
     (name) => {
       expect(() => serviceName(name)).toThrow(expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_INSTANCE' }))
     },
   )
 
-  test.each(['a/b', '_a', '', 'a\nb'])('of instances cannot be "%s"', (id) => {
+  test.each(['a/b', '_a', '', 'a\nb'])('rejects the instance id "%s"', (id) => {
     expect(() => instanceId(id)).toThrow(expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_INSTANCE' }))
   })
 
-  test.each(['10.0.0.1:80', '[::1]:8080', 'host.example:1'])('an address comes back: %s', (text) => {
-    expect(formatAddress(parseAddress(text) ?? { host: '', port: 0 })).toBe(text)
-  })
+  test.each(['10.0.0.1:80', '[::1]:8080', 'host.example:1'])(
+    'parses the address %s and formats it back unchanged',
+    (text) => {
+      expect(formatAddress(parseAddress(text) ?? { host: '', port: 0 })).toBe(text)
+    },
+  )
 
-  test.each(['', 'host', 'host:0', 'host:65536', '::1:80', 'a/b:80', ':80'])('an address is none: %s', (text) => {
-    expect(parseAddress(text)).toBeUndefined()
-  })
+  test.each(['', 'host', 'host:0', 'host:65536', '::1:80', 'a/b:80', ':80'])(
+    'rejects the invalid address "%s"',
+    (text) => {
+      expect(parseAddress(text)).toBeUndefined()
+    },
+  )
 })

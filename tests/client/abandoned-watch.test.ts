@@ -1,4 +1,4 @@
-/** A watch whose reader takes one event and never comes back must not keep its process alive. */
+/** Tests that a watch does not keep the process alive when its consumer reads one event and then abandons it. */
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
 import { NODE } from '../support/child.ts'
@@ -23,28 +23,31 @@ async function expectExit(url: string, from: number, rest: string) {
   expect(child.stdout).toBe('event\n')
 }
 
-test.each(ENDS)('the process ends after %s', async (end) => {
+test.each(ENDS)('a process with an abandoned watch exits after %s', async (end) => {
   const { client, url } = await startRig()
   const { index } = await client.set('/a', '1')
   await expectExit(url, index, end)
 })
 
-test.each(ENDS)('also after %s when the server has ended the stream, and events are unread', async (end) => {
-  const node = (index: number) => ({ key: '/a', value: '1', modifiedIndex: index, createdIndex: index })
-  const line = (index: number) => `${JSON.stringify({ index, events: [{ action: 'set', node: node(index) }] })}\n`
-  let stream: ServerResponse
-  const { url } = await startOdd(
-    (request, response) => {
-      // The short keep-alive makes the client close the stream's connection as soon as it has received the end.
-      if (request.url === '/v2/keys/end') {
-        stream.socket.once('close', () => response.end(JSON.stringify({ action: 'get', node: node(2) })))
-        stream.end(line(2))
-      } else if (request.url.startsWith('/muster/v1/events')) {
-        stream = response.writeHead(200, { 'x-etcd-index': 2, 'x-etcd-cluster-id': 'abc', 'keep-alive': 'timeout=1' })
-        stream.write(line(1))
-      } else response.writeHead(404).end()
-    },
-    { hasStreams: true },
-  )
-  await expectExit(url, 1, `await client.get('/end'); ${end}`)
-})
+test.each(ENDS)(
+  'the process exits after %s when the server has ended the stream and events are unread',
+  async (end) => {
+    const node = (index: number) => ({ key: '/a', value: '1', modifiedIndex: index, createdIndex: index })
+    const line = (index: number) => `${JSON.stringify({ index, events: [{ action: 'set', node: node(index) }] })}\n`
+    let stream: ServerResponse
+    const { url } = await startOdd(
+      (request, response) => {
+        // The short keep-alive makes the client close the stream's connection as soon as it has received the end.
+        if (request.url === '/v2/keys/end') {
+          stream.socket.once('close', () => response.end(JSON.stringify({ action: 'get', node: node(2) })))
+          stream.end(line(2))
+        } else if (request.url.startsWith('/muster/v1/events')) {
+          stream = response.writeHead(200, { 'x-etcd-index': 2, 'x-etcd-cluster-id': 'abc', 'keep-alive': 'timeout=1' })
+          stream.write(line(1))
+        } else response.writeHead(404).end()
+      },
+      { hasStreams: true },
+    )
+    await expectExit(url, 1, `await client.get('/end'); ${end}`)
+  },
+)

@@ -1,4 +1,4 @@
-/** A view follows a burst of changes by one stream, without reading its tree again. How soon is a row of the benchmark. */
+/** Tests that a view follows a burst of changes over one stream, without re-reading its tree. The benchmark measures the latency. */
 
 import { expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../src/entry/client.ts'
@@ -7,7 +7,7 @@ import { sized } from '../support/search.ts'
 
 const ROUNDS = sized(2, 10)
 
-test(`${ROUNDS} transactions of 10,000 changes`, async () => {
+test(`follow() applies ${ROUNDS} transactions of 10,000 changes atomically, without re-reading the tree`, async () => {
   const server = await startServer()
   onTestFinished(() => server.stop())
   await using writer = new MusterClient({ endpoints: [server.url] })

@@ -1,4 +1,4 @@
-/** The client against the true HTTP server: every call, fail-over, and what errors say of a request's fate. */
+/** Tests the client against the real HTTP server: every method, failover, and whether errors report a definite or an unknown outcome. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../src/client/client.ts'
 import { encodeForm } from '../../src/client/keys/target.ts'
@@ -6,7 +6,7 @@ import { clientOf, errorOf, shortClientOf, startOdd, startRig } from '../support
 import { deadPort } from '../support/tcp-proxy.ts'
 
 describe('keys', () => {
-  test('are written, read, compared and removed', async () => {
+  test('can be set, read, compared and swapped, refreshed and deleted', async () => {
     const { client } = await startRig()
     expect(await client.set('/a', '1')).toMatchObject({ action: 'set', created: true, node: { key: '/a', value: '1' } })
     expect(await client.set('/a', '2')).toMatchObject({ created: false, prevNode: { value: '1' } })
@@ -26,7 +26,7 @@ describe('keys', () => {
     expect(await errorOf(client.update('/none', '7'))).toMatchObject({ code: 100 })
   })
 
-  test('hold any text, and what a form can hold is sent as it is', async () => {
+  test('store any valid Unicode value, and form encoding escapes only what it must', async () => {
     const { client } = await startRig()
     const odd = '\0\n\r\t %41+&;=#"{[]},:\\\'\x7f\u0080ü☃😀\ufeff'
     await client.set('/odd', odd)
@@ -37,7 +37,7 @@ describe('keys', () => {
     }
   })
 
-  test('directories are made, given a time to live and removed', async () => {
+  test('directories can be created, given a TTL and deleted', async () => {
     const { client } = await startRig()
     await client.setDir('/d')
     expect(await errorOf(client.setDir('/d'))).toMatchObject({ code: 102 })
@@ -49,7 +49,7 @@ describe('keys', () => {
     expect(await client.peek('/d')).toBeUndefined()
   })
 
-  test('may have any name and value', async () => {
+  test('may contain special characters in the name and the value', async () => {
     const { client } = await startRig()
     const path = '/ü/%2F?&=#+ "\\/☃😀'
     const value = '\0\n&=+%"\\☃😀'
@@ -58,7 +58,7 @@ describe('keys', () => {
     expect(await client.peek(path)).toEqual({ path, dir: false, value, ttlSeconds: undefined })
   })
 
-  test('are listed as a whole, hidden ones on request', { timeout: 60_000 }, async () => {
+  test('list() returns the whole tree, and includes hidden keys only on request', { timeout: 60_000 }, async () => {
     const { client } = await startRig()
     for (let n = 0; n < 3_000; n++) await client.set(`/d/${n % 7}/k${n}`, `${n}`, { brief: true })
     await client.set('/d/_h/x', '1')
@@ -76,16 +76,16 @@ describe('keys', () => {
 describe.each([
   ['a client', clientOf],
   ['a command', shortClientOf],
-])('a server that fails %s', (_, clientOf) => {
+])('server failures seen by %s', (_, clientOf) => {
   const refused = async (): Promise<string> => `http://127.0.0.1:${await deadPort()}`
 
-  test('and never got the request is left for the next, for reads and writes', async () => {
+  test('fails over to the next endpoint when the connection is refused', async () => {
     const { client } = await startRig(await refused())
     expect((await client.set('/a', '1')).created).toBe(true)
     expect((await client.get('/a')).node.value).toBe('1')
   })
 
-  test('after it took a write is told: nobody sends it again, and its fate is unknown', async () => {
+  test('does not retry a write whose connection dropped, and reports an unknown outcome', async () => {
     const odd = await startOdd((request) => request.socket.destroy())
     const { client, http } = await startRig(odd.url)
     expect(await errorOf(client.set('/a', '1'))).toMatchObject({
@@ -99,7 +99,7 @@ describe.each([
     expect((await client.set('/a', '1')).created).toBe(true)
   })
 
-  test('while it is read is left for the next one', async () => {
+  test('retries a read on the next endpoint when the connection drops', async () => {
     const odd = await startOdd((request) => request.socket.destroy())
     const { client, http } = await startRig(odd.url)
     await http.ask('PUT', '/v2/keys/a', 'value=1')
@@ -109,7 +109,7 @@ describe.each([
   test.each([
     [500, '{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: request timed out","index":1}'],
     [503, 'no member is there'],
-  ])('by answering a read with %i is left for the next one; a write it is not asked again', async (status, text) => {
+  ])('after status %i, retries a read on the next endpoint but does not retry a write', async (status, text) => {
     const odd = await startOdd((_request, response) => response.writeHead(status).end(text))
     const { client, http } = await startRig(odd.url)
     await http.ask('PUT', '/v2/keys/a', 'value=1')
@@ -121,14 +121,14 @@ describe.each([
     expect(odd.asked).toEqual(['GET /v2/keys/a', 'GET /v2/keys/a', 'PUT /v2/keys/a'])
   })
 
-  test('everywhere is an error that says so, and that nothing was done', async () => {
+  test('fails with a definite MUSTER_CLIENT_UNREACHABLE when all endpoints refuse the connection', async () => {
     const [one, other] = [await refused(), await refused()]
     const error = await errorOf(clientOf([one, other]).set('/a', '1'))
     expect(error).toMatchObject({ code: 'MUSTER_CLIENT_UNREACHABLE', definite: true, retriable: true })
     expect(error.message).toContain('ECONNREFUSED')
   })
 
-  test('by being silent is given up in time', async () => {
+  test('times out when the server does not respond', async () => {
     const odd = await startOdd(() => undefined)
     const client = new MusterClient({ endpoints: [odd.url], timeoutMs: 100 })
     onTestFinished(() => client.close())
@@ -136,7 +136,7 @@ describe.each([
     expect(await errorOf(client.get('/a'))).toMatchObject({ code: 'MUSTER_CLIENT_TIMEOUT', definite: true })
   })
 
-  test('in the middle of a listing is told', async () => {
+  test('fails with MUSTER_CLIENT_ANSWER_CUT when a listing is truncated', async () => {
     const odd = await startOdd((_request, response) => {
       response.writeHead(200, { 'x-etcd-index': '7' })
       response.write('{"action":"get","node":{"dir":true,"nodes":[{"key":"/a","value":"1",', () => response.destroy())
@@ -148,7 +148,7 @@ describe.each([
     expect(await errorOf(reading())).toMatchObject({ code: 'MUSTER_CLIENT_ANSWER_CUT', retriable: true })
   })
 
-  test('with code 300 leaves the fate of a write open; a limit that refused it does not', async () => {
+  test('reports an unknown outcome for a write that timed out, and a definite failure for one rejected by a limit', async () => {
     const { client, http } = await startRig()
     http.member.refusal = 'MUSTER_TIMEOUT'
     expect(await errorOf(client.set('/a', '1'))).toMatchObject({ code: 300, definite: false, retriable: true })
@@ -161,7 +161,7 @@ describe.each([
     })
   })
 
-  test('by being no server of the API is told', async () => {
+  test('fails when the server does not implement the API', async () => {
     const odd = await startOdd((_request, response) => response.end('<html>'))
     const client = clientOf([odd.url])
     expect(await errorOf(client.get('/a'))).toMatchObject({ code: 'MUSTER_CLIENT_BAD_ANSWER', retriable: false })
@@ -170,7 +170,7 @@ describe.each([
   })
 })
 
-test('a call ends with the reason of its signal', async () => {
+test("an aborted call rejects with the signal's reason", async () => {
   const odd = await startOdd(() => undefined)
   const over = new AbortController()
   const call = clientOf([odd.url]).get('/a', { signal: over.signal })
@@ -179,7 +179,7 @@ test('a call ends with the reason of its signal', async () => {
   expect(await errorOf(call)).toBe(reason)
 })
 
-test('credentials go with every request', async () => {
+test('sends the credentials in a Basic Authorization header', async () => {
   let seen: string | undefined
   const odd = await startOdd((request, response) => {
     seen = request.headers.authorization
@@ -191,10 +191,13 @@ test('credentials go with every request', async () => {
   expect(Buffer.from(seen?.replace('Basic ', '') ?? '', 'base64').toString()).toBe('root:p:w')
 })
 
-test.each(['', 'ftp://a', 'http://a/v2/keys', 'http://u:p@a', 'http://a:99999'])('"%s" is no endpoint', (text) => {
-  expect(() => new MusterClient({ endpoints: [text] })).toThrow(RangeError)
-})
+test.each(['', 'ftp://a', 'http://a/v2/keys', 'http://u:p@a', 'http://a:99999'])(
+  'rejects "%s" as an endpoint',
+  (text) => {
+    expect(() => new MusterClient({ endpoints: [text] })).toThrow(RangeError)
+  },
+)
 
-test('a host and port alone mean http', () => {
+test('an endpoint without a scheme defaults to http', () => {
   expect(clientOf(['localhost:4001', ' http://a:1/ ']).endpoints).toEqual(['http://localhost:4001', 'http://a:1'])
 })

@@ -1,4 +1,4 @@
-/** Values that are more than text, and namespaces. */
+/** Tests codecs for typed values, and namespaces. */
 import { describe, expect, test } from 'vitest'
 import { jsonCodec, textCodec } from '../../src/client/keys/codec.ts'
 import { errorOf, startRig } from '../support/odd-server.ts'
@@ -14,7 +14,7 @@ const point = jsonCodec<Point>((value) => {
 })
 
 describe('a codec', () => {
-  test('makes and takes values of a type', async () => {
+  test('encodes and decodes typed values', async () => {
     const { client } = await startRig()
     const { value: written } = await client.set('/p', { x: 1 }, { codec: point })
     expect(written).toEqual({ x: 1 })
@@ -29,7 +29,7 @@ describe('a codec', () => {
     expect((await client.get('/q', { codec: point })).value).toBeUndefined()
   })
 
-  test('that refuses a value is an error that says which, why, and that nothing was done', async () => {
+  test('a value that the codec rejects causes a definite MUSTER_CLIENT_BAD_VALUE with the key and the cause', async () => {
     const { client } = await startRig()
     await client.set('/p', '{"y":1}')
     const error = await errorOf(client.get('/p', { codec: point }))
@@ -45,7 +45,7 @@ describe('a codec', () => {
 })
 
 describe('a namespace', () => {
-  test('takes and gives paths without its prefix, everywhere', async () => {
+  test('accepts and returns paths relative to its prefix in every method', async () => {
     const { client } = await startRig()
     const app = client.namespace('/apps/one')
     const written = await app.set('/a/b', '1')
@@ -72,7 +72,7 @@ describe('a namespace', () => {
     }
   })
 
-  test('within another is below that one', async () => {
+  test('appends its prefix to that of its parent namespace', async () => {
     const { client } = await startRig()
     const inner = client.namespace('apps').namespace('/two/')
     expect(inner.prefix).toBe('/apps/two')
@@ -80,7 +80,7 @@ describe('a namespace', () => {
     expect((await client.get('/apps/two/k')).value).toBe('1')
   })
 
-  test('sees its own removal from above as one of its root', async () => {
+  test('reports the deletion of an ancestor directory as a deletion of its root', async () => {
     const { client } = await startRig()
     const app = client.namespace('/apps/one')
     const { index } = await app.set('/k', '1')
@@ -91,7 +91,7 @@ describe('a namespace', () => {
     }
   })
 
-  test('is not left by a path of dots', async () => {
+  test('rejects paths that contain "." or ".." segments', async () => {
     const { client } = await startRig()
     await client.set('/secret', '1')
     const app = client.namespace('/apps')

@@ -1,4 +1,4 @@
-/** Every call means the same on muster and on a real etcd 3.4. */
+/** Tests that every client method behaves the same against muster and against a real etcd 3.4. */
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -25,8 +25,8 @@ async function startReal(): Promise<Server> {
 }
 
 // Skipped where no etcd 3.4 is installed: then only muster is held to it.
-describe.skipIf(!isEtcdInstalled())('etcd 3.4', () => contract(startReal))
-describe('muster', () => contract(startMuster))
+describe.skipIf(!isEtcdInstalled())('the client against etcd 3.4', () => contract(startReal))
+describe('the client against muster', () => contract(startMuster))
 
 function contract(start: () => Promise<Server>): void {
   let server: Server
@@ -40,7 +40,7 @@ function contract(start: () => Promise<Server>): void {
     await server?.end()
   })
 
-  test('set, get and their indexes', async () => {
+  test('set and get return the value, the previous node and the indexes', async () => {
     const written = await client.set('/k/a', '1')
     expect(written).toMatchObject({ action: 'set', created: true, value: '1', node: { key: '/k/a', value: '1' } })
     expect(written.index).toBe(written.node.modifiedIndex)
@@ -54,7 +54,7 @@ function contract(start: () => Promise<Server>): void {
     expect(await errorOf(client.get('/k/none'))).toMatchObject({ code: 100, index: again.index, definite: true })
   })
 
-  test('get of directories, sorted and with all below', async () => {
+  test('get lists a directory, sorted and optionally recursive', async () => {
     for (const name of ['c', 'a', 'b/x']) await client.set(`/dirs/${name}`, name)
     const flat = await client.get('/dirs', { sorted: true })
     expect(flat.value).toBeUndefined()
@@ -63,7 +63,7 @@ function contract(start: () => Promise<Server>): void {
     expect(deep.node.nodes?.[1]?.nodes?.[0]).toMatchObject({ key: '/dirs/b/x', value: 'b/x' })
   })
 
-  test('add, update, cas, cad', async () => {
+  test('add, update, cas and cad succeed only when their precondition holds', async () => {
     const added = await client.add('/c/a', '1')
     expect(added.action).toBe('create')
     expect(await errorOf(client.add('/c/a', '2'))).toMatchObject({ code: 105, reason: '/c/a' })
@@ -79,7 +79,7 @@ function contract(start: () => Promise<Server>): void {
     expect(await client.cad('/c/a', { prevIndex: swapped.index })).toMatchObject({ action: 'compareAndDelete' })
   })
 
-  test('a condition that would be none is refused before it is sent', async () => {
+  test('rejects an empty or invalid compare condition without sending a request', async () => {
     await client.set('/c/b', '1')
     for (const condition of [{}, { prevIndex: 0 }, { prevIndex: 1.5 }, { prevIndex: Number.NaN }, { prevValue: '' }]) {
       await expect(client.cas('/c/b', 'wrong', condition)).rejects.toThrow(RangeError)
@@ -89,7 +89,7 @@ function contract(start: () => Promise<Server>): void {
     expect((await client.get('/c/b')).value).toBe('1')
   })
 
-  test('create gives names in order', async () => {
+  test('create generates in-order key names', async () => {
     const [first, second] = [await client.create('/q', 'job 1'), await client.create('/q', 'job 2', { ttl: 60 })]
     expect(first.node.key).toBe(`/q/${String(first.index).padStart(20, '0')}`)
     expect(String(second.node.key) > String(first.node.key)).toBe(true)
@@ -98,7 +98,7 @@ function contract(start: () => Promise<Server>): void {
     expect((await client.get('/q', { sorted: true })).node.nodes).toHaveLength(3)
   })
 
-  test('refresh changes the time to live, and nobody hears of it', async () => {
+  test('refresh changes the TTL without notifying watchers', async () => {
     const { index } = await client.set('/r', 'v', { ttl: 10 })
     const refreshed = await client.refresh('/r', { ttl: 500 })
     expect(refreshed.node).toMatchObject({ value: 'v', ttl: 500 })
@@ -108,7 +108,7 @@ function contract(start: () => Promise<Server>): void {
     expect(await errorOf(client.refresh('/r-none', { ttl: 5 }))).toMatchObject({ code: 100 })
   })
 
-  test('directories', async () => {
+  test("creates, updates and deletes directories, with etcd's error codes on conflicts", async () => {
     await client.mkdir('/d')
     expect(await errorOf(client.mkdir('/d'))).toMatchObject({ code: 105 })
     expect(await errorOf(client.setDir('/d'))).toMatchObject({ code: 102 })
@@ -121,7 +121,7 @@ function contract(start: () => Promise<Server>): void {
     expect((await client.setDir('/was-value')).node.dir).toBe(true)
   })
 
-  test('any key and value', async () => {
+  test('supports special characters in keys and values', async () => {
     const path = '/odd/%2F?&=#+ "\\/ü☃😀'
     const value = '\n\t &=+%"\\;☃😀'
     await client.set(path, value)
@@ -134,7 +134,7 @@ function contract(start: () => Promise<Server>): void {
     }
   })
 
-  test('list brings all, as it arrives', async () => {
+  test('list streams every node under a directory', async () => {
     for (let n = 0; n < 50; n += 1) await client.set(`/list/${n % 5}/${n}`, `${n}`)
     const listing = await client.list('/list')
     expect(listing.index).toBe((await client.position()).index)
@@ -143,7 +143,7 @@ function contract(start: () => Promise<Server>): void {
     expect(nodes).toBe(56)
   })
 
-  test('watch brings what was, what comes, and removals from above', async () => {
+  test('watch yields past events, new events and the deletion of the watched directory', async () => {
     const { index } = await client.set('/w/a', '1')
     const over = new AbortController()
     const seen: string[] = []
@@ -156,7 +156,7 @@ function contract(start: () => Promise<Server>): void {
     expect(seen).toEqual(['set /w/a', 'set /w/b', 'delete /w'])
   })
 
-  test('follow sees every change, and reads again when it has fallen behind', { timeout: 60_000 }, async () => {
+  test('follow catches up with 200 writes made while its consumer was not reading', { timeout: 60_000 }, async () => {
     await client.set('/f/a', '0')
     const views = client.follow('/f')
     try {
@@ -173,7 +173,7 @@ function contract(start: () => Promise<Server>): void {
     }
   })
 
-  test('a watch from before the history says so', { timeout: 60_000 }, async () => {
+  test('a watch from a compacted index yields a resync (checked on etcd only)', { timeout: 60_000 }, async () => {
     // etcd keeps a thousand events; muster, as the tests start it, all of these.
     if (!server.isEtcd) return
     for (let n = 0; n < 1_100; n += 1) await client.set('/history', `${n}`, { brief: true })
@@ -184,7 +184,7 @@ function contract(start: () => Promise<Server>): void {
     }
   })
 
-  test('members, their leader, status', async () => {
+  test('returns the member list, the leader and the server status', async () => {
     const [member] = await client.members.list()
     expect(member?.id).toMatch(/^[0-9a-f]+$/)
     expect(await client.members.leader()).toEqual(member)
@@ -196,7 +196,7 @@ function contract(start: () => Promise<Server>): void {
     expect(status.version).toMatch(/^\d+\.\d+/)
   })
 
-  test('a snapshot is all keys', async () => {
+  test('snapshot writes the keys to a stream as JSON', async () => {
     await client.set('/snap', 'me')
     const into = new PassThrough()
     const [written, json] = await Promise.all([client.snapshot(into), text(into)])
@@ -204,7 +204,7 @@ function contract(start: () => Promise<Server>): void {
     expect(json).toContain('"key":"/snap","value":"me"')
   })
 
-  test('any other request', async () => {
+  test('request sends a raw request to any path', async () => {
     const version = await client.request('GET', '/version')
     expect(JSON.parse(version.text)).toHaveProperty('etcdserver')
     expect(await client.request('GET', '/nothing-here')).toMatchObject({ status: 404 })

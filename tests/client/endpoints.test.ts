@@ -1,4 +1,4 @@
-/** Which server is asked: order, failures, what the cluster tells. */
+/** Tests endpoint selection: ordering, backoff after failures, and endpoints learned from the cluster. */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { ENDPOINTS_MAX } from '../../src/client/failover/endpoint-selector.ts'
 import { Endpoints } from '../../src/client/failover/endpoints.ts'
@@ -12,32 +12,32 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
-describe('with a CA or a certificate', () => {
+describe('endpoints when a CA or certificate is configured', () => {
   const urlsOf = (texts, tls = { caFile: 'ca.pem' }) => new Endpoints(texts, 'given', tls).urls
 
   test.for([{ ca: 'PEM' }, { caFile: 'f' }, { cert: 'PEM' }, { connectionFile: 'f' }])(
-    '%o makes HOST:PORT https',
+    'HOST:PORT defaults to https with the TLS options %o',
     (tls) => {
       expect(urlsOf(['a:2379'], tls)).toEqual(['https://a:2379'])
       expect(urlsOf(['a:2379'], {})).toEqual(['http://a:2379'])
     },
   )
 
-  test('http is refused, but on loopback and beside https', () => {
+  test('rejects http unless the host is loopback or an https endpoint is also given', () => {
     expect(() => urlsOf(['http://127.0.0.1:1', 'http://a:1'])).toThrow('http://a:1 has no TLS: use https://a:1')
     expect(urlsOf(['http://127.0.0.1:1'])).toHaveLength(1)
     expect(urlsOf(['http://a:1', 'https://a:2'])).toHaveLength(2)
   })
 })
 
-describe('the one to ask', () => {
-  test('is the first of those given, or any of them', () => {
+describe('endpoint selection', () => {
+  test('starts with the first endpoint in "given" order, and with any endpoint in "random" order', () => {
     expect(new Endpoints([A, B, C], 'given').pick([])).toBe(A)
     const firsts = new Set(Array.from({ length: 200 }, () => new Endpoints([A, B, C], 'random').pick([])))
     expect(firsts).toEqual(new Set([A, B, C]))
   })
 
-  test('stays the same until it fails, and is then the next', () => {
+  test('keeps the current endpoint until it fails, then keeps the next one', () => {
     const endpoints = new Endpoints([A, B, C], 'given')
     endpoints.markHealthy(A)
     expect(endpoints.pick([])).toBe(A)
@@ -49,7 +49,7 @@ describe('the one to ask', () => {
     expect(endpoints.pick([])).toBe(B)
   })
 
-  test('is not one that has failed lately, the longer the oftener it has', () => {
+  test('the backoff of an endpoint does not get shorter as its failures accumulate', () => {
     const endpoints = new Endpoints([A, B], 'given')
     const awayMs = (): number => {
       let ms = 0
@@ -70,7 +70,7 @@ describe('the one to ask', () => {
     expect(awayMs()).toBeGreaterThanOrEqual(once)
   })
 
-  test('is one that this call has not tried, even one that failed before', () => {
+  test('prefers an endpoint that this call has not tried, even if it is in backoff', () => {
     const endpoints = new Endpoints([A, B, C], 'given')
     endpoints.markFailed(B)
     endpoints.markFailed(C)
@@ -79,14 +79,14 @@ describe('the one to ask', () => {
     expect([A, B, C]).toContain(endpoints.pick([A, B, C]))
   })
 
-  test('when all have failed is the one whose time is over first', () => {
+  test('picks the endpoint whose backoff ends first when all are in backoff', () => {
     const endpoints = new Endpoints([A, B, C], 'given')
     for (const url of [A, A, A, B, C, C]) endpoints.markFailed(url)
     expect(endpoints.pick([])).toBe(B)
     expect(endpoints.pick([A, B, C])).toBe(B)
   })
 
-  test('stays the same when a caller has named another, which is then well again', () => {
+  test('a successful call to an explicit endpoint clears its backoff but does not make it current', () => {
     const endpoints = new Endpoints([A, B], 'given')
     endpoints.markHealthy(A)
     endpoints.markHealthy(B, true)
@@ -97,7 +97,7 @@ describe('the one to ask', () => {
     expect(endpoints.pick([])).toBe(B)
   })
 
-  test('counts as new once it has answered', () => {
+  test("a successful response resets an endpoint's failure count", () => {
     const endpoints = new Endpoints([A, B], 'given')
     for (let failures = 0; failures < 10; failures += 1) endpoints.markFailed(A)
     endpoints.markHealthy(A)
@@ -109,8 +109,8 @@ describe('the one to ask', () => {
   })
 })
 
-describe('what the cluster tells', () => {
-  test('is asked too; those that were given stay', () => {
+describe('updates and validation of the endpoint list', () => {
+  test('adds and replaces learned endpoints, and always keeps the configured ones', () => {
     const endpoints = new Endpoints([A], 'given')
     endpoints.learn([B, `${C}/`, A])
     expect(endpoints.urls.toSorted()).toEqual([A, B, C])
@@ -120,14 +120,14 @@ describe('what the cluster tells', () => {
     expect(endpoints.urls).toEqual([A])
   })
 
-  test('takes nothing of what is known of failures', () => {
+  test('keeps the backoff state of an endpoint when the list is updated', () => {
     const endpoints = new Endpoints([A, B], 'given')
     endpoints.markFailed(A)
     endpoints.learn([A, C])
     expect(endpoints.pick([])).toBe(B)
   })
 
-  test('removes the one in use when its member is gone', () => {
+  test('stops using the current endpoint when its member leaves the cluster', () => {
     const endpoints = new Endpoints([A], 'given')
     endpoints.learn([B])
     endpoints.markHealthy(B)
@@ -136,13 +136,13 @@ describe('what the cluster tells', () => {
     expect(endpoints.current).toBe(A)
   })
 
-  test('leads nobody from https to http, and nonsense nowhere', () => {
+  test('ignores invalid learned URLs, and http URLs when the configured endpoints are https', () => {
     const endpoints = new Endpoints(['https://a:1'], 'given')
     endpoints.learn([B, 'https://b:1', '', 'unix://x', 'ftp://a'])
     expect(endpoints.urls).toEqual(['https://a:1', 'https://b:1'])
   })
 
-  test('is bounded', () => {
+  test('holds at most ENDPOINTS_MAX endpoints', () => {
     const endpoints = new Endpoints([A], 'given')
     endpoints.learn(Array.from({ length: 10_000 }, (_, n) => `http://m${n}:1`))
     expect(endpoints.urls).toHaveLength(ENDPOINTS_MAX)
@@ -151,20 +151,20 @@ describe('what the cluster tells', () => {
   })
 
   test.each(['http://ann:secret@h:1', 'ann:secret@h:1', 'ftp://ann:secret@h', 'http://ann:se/cr@et@h:1'])(
-    '%s is refused without showing the password',
+    'rejects %s and masks the password in the error',
     (endpoint) => {
       expect(() => new Endpoints([endpoint], 'given')).toThrow(/"(\w+:\/\/)?\*\*\*@h(:1)?" is not an endpoint/)
     },
   )
 
   test.each(['h:1/v2', 'http://h:1/v2/keys/', 'http://h/store/v2/keys/a'])(
-    '%s is refused: it has the API in it',
+    'rejects %s because it contains the /v2 API path',
     (url) => {
       expect(() => new Endpoints([url], 'given')).toThrow('leave out /v2')
     },
   )
 
-  test('without any is refused', () => {
+  test('rejects an empty endpoint list', () => {
     expect(() => new Endpoints([], 'given')).toThrow('no endpoint is given')
   })
 })

@@ -1,4 +1,4 @@
-/** Where a client goes when a server is switched off, goes silent or belongs to another cluster. All with TLS and a token. */
+/** Tests failover when a server is down, stops responding or belongs to another cluster. All tests use TLS and a token. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { OwnCluster } from '../../src/client/failover/own-cluster.ts'
 import { PollTimeout } from '../../src/client/watch/poll-timeout.ts'
@@ -9,7 +9,7 @@ import { TcpProxy } from '../support/tcp-proxy.ts'
 const HEAD = { 'x-etcd-index': '1', 'x-etcd-cluster-id': 'ours' }
 const EVENT = eventText('set', '/a', '1', 2)
 
-test('parallel reads do not wait in line for a server that never shakes hands', async () => {
+test('parallel reads do not queue behind one another on a server that never completes the TLS handshake', async () => {
   const mute = await new TcpProxy(() => 0).listen()
   onTestFinished(() => mute.close())
   const client = secureClientOf([`https://127.0.0.1:${mute.port}`, (await startOfCluster('ours')).url], { syncMs: 0 })
@@ -22,7 +22,7 @@ test('parallel reads do not wait in line for a server that never shakes hands', 
 test.for([
   ['stream', { leaderLookMs: 0 }, 300, `{"index":2,"events":[${EVENT.trim()}]}\n`],
   ['poll', { streams: false, leaderLookMs: 10, timeoutMs: 500 }, 600_000, EVENT],
-])('a %s leaves a server that has gone silent', async ([, options, pollMs, text]) => {
+])('a watch in %s mode fails over from a server that stops responding', async ([, options, pollMs, text]) => {
   // A watch's first polls are short, and would end by themselves.
   const spy = vi.spyOn(PollTimeout.prototype, 'pollMs', 'get').mockReturnValue(pollMs)
   onTestFinished(() => spy.mockRestore())
@@ -34,7 +34,7 @@ test.for([
   expect((await client.watch('/a', { from: 2, pollMs }).next()).value.index).toBe(2)
 })
 
-describe.for([false, true])('another cluster at a known address (lean: %s)', (lean) => {
+describe.for([false, true])('a different cluster at a configured endpoint (lean: %s)', (lean) => {
   async function start() {
     const [a, b] = [await startOfCluster('ours'), await startOfCluster('ours')]
     const client = secureClientOf([a.url, b.url], { lean, syncMs: 0 })
@@ -44,18 +44,18 @@ describe.for([false, true])('another cluster at a known address (lean: %s)', (le
     return { a, b, client, read }
   }
 
-  test('is left while ours is healthy, unless a call names it', async () => {
+  test('is avoided while the original cluster is healthy, unless a call specifies that endpoint', async () => {
     const { a, read } = await start()
     expect([await read(), await read({ endpoint: a.url }), await read()]).toEqual(['ours', 'other', 'ours'])
   })
 
-  test('is a restore if no member of ours is healthy', async () => {
+  test('is accepted as a restored cluster if no member of the original cluster is healthy', async () => {
     const { b, read } = await start()
     b.isHealthy = false
     expect(await read()).toBe('other')
   })
 
-  test('that has run beside ours gets no write in a short outage, and is followed in a long one', async () => {
+  test('if seen alongside the original cluster, gets no writes in a short outage but is used after a long one', async () => {
     vi.useFakeTimers({ toFake: ['performance'] })
     onTestFinished(() => vi.useRealTimers())
     const { a, b, client, read } = await start()
@@ -68,7 +68,7 @@ describe.for([false, true])('another cluster at a known address (lean: %s)', (le
   })
 })
 
-test('two short outages do not add up to a reason to follow a stranger', async () => {
+test('two short outages do not add up to a switch to a different cluster', async () => {
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => vi.useRealTimers())
   let answer: object | undefined
@@ -87,7 +87,7 @@ test('two short outages do not add up to a reason to follow a stranger', async (
   }
 })
 
-test('a lean client does not return to its first address when a stranger has it', async () => {
+test('a lean client does not return to its first endpoint when a different cluster has taken that address', async () => {
   const [a, b] = [await startOfCluster('ours'), await startOfCluster('ours')]
   a.isHealthy = false
   const client = secureClientOf([a.url, b.url], { lean: true, syncMs: 50 })

@@ -1,4 +1,4 @@
-/** Views: whole at every moment, nothing missed, whatever happens between reading and watching. */
+/** Tests that views are always consistent and miss no change, whatever happens between the initial read and the watch. */
 
 import { array, assert, asyncProperty, constantFrom, nat, record } from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -39,8 +39,8 @@ async function untilIndex(views: AsyncGenerator<View>, index: number): Promise<V
   }
 }
 
-describe('a view', () => {
-  test('is what there is, then what it becomes', async () => {
+describe('a view from follow()', () => {
+  test('starts with the current subtree and then reflects each change', async () => {
     const { client } = await startRig()
     await client.set('/svc/web/a', '1')
     await client.set('/svc/_hidden/b', '2')
@@ -58,7 +58,7 @@ describe('a view', () => {
     expect(textOf((await views.next()).value as View)).toEqual(['/svc/', '/svc/web/', '/svc/web/a=1'])
   })
 
-  test('of nothing is empty, and fills', async () => {
+  test('is empty for a missing path and fills when keys are created', async () => {
     const { client } = await startRig()
     const views = client.follow('/none/at/all')
     onTestFinished(async () => void (await views.return()))
@@ -69,7 +69,7 @@ describe('a view', () => {
     expect(((await views.next()).value as View).nodes.size).toBe(0)
   })
 
-  test('of a value is that value', async () => {
+  test('tracks the value of a single key', async () => {
     const { client } = await startRig()
     await client.set('/a', '1')
     const views = client.follow('/a')
@@ -79,7 +79,7 @@ describe('a view', () => {
     expect(textOf((await views.next()).value as View)).toEqual(['/a=2'])
   })
 
-  test('stays as it is while its reader is busy; what happened meanwhile is one more view', async () => {
+  test('does not change while the consumer is busy, and batches the pending events into later views', async () => {
     const { client, http } = await startRig()
     const views = client.follow('/d')
     onTestFinished(async () => void (await views.return()))
@@ -99,7 +99,7 @@ describe('a view', () => {
     expect(textOf(first)).toEqual(await readText(client, '/d'))
   })
 
-  test('is read again where events were lost, linearizably, and says so', async () => {
+  test('is reloaded with a quorum read and marked fresh when events were lost', async () => {
     const asked: string[] = []
     const odd = await startOdd((request, response) => {
       asked.push(String(request.url))
@@ -124,7 +124,7 @@ describe('a view', () => {
     expect(asked.find((url) => url.includes('waitIndex=21'))).toBeDefined()
   })
 
-  test('waits for a cluster that is away, and says so through a hook', async () => {
+  test('retries while the cluster is unavailable and calls the retry hook', async () => {
     let isAway = true
     const odd = await startOdd((request, response) => {
       if (isAway) response.writeHead(503).end()
@@ -146,7 +146,7 @@ describe('a view', () => {
   test.each([
     [{ nodesMax: 3 }, '3 nodes'],
     [{ charsMax: 30 }, '30 characters'],
-  ])('has a bound: %j', async (bound, text) => {
+  ])('fails when it exceeds the size limit %j', async (bound, text) => {
     const { client } = await startRig()
     await client.set('/d/a', '1')
     const views = client.follow('/d', bound)
@@ -157,7 +157,7 @@ describe('a view', () => {
     expect(error.message).toContain(text)
   })
 
-  test('ends with its signal, with the client, and with an error that stays', async () => {
+  test('ends on abort or client close, and throws on a non-retriable error', async () => {
     const { client, url } = await startRig()
     const over = new AbortController()
     const views = client.follow('/a', { signal: over.signal })
@@ -214,7 +214,7 @@ async function setOver(client: MusterClient, path: string): Promise<number> {
   }
 }
 
-test('after any changes a view is what reading gives', { timeout: 60_000 }, async () => {
+test('a view matches a fresh read after any random sequence of changes', { timeout: 60_000 }, async () => {
   const http = await startHttp()
   onTestFinished(() => http.close())
   const client = clientOf([`http://127.0.0.1:${http.port}`])

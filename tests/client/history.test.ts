@@ -1,4 +1,4 @@
-/** Whether a server still has the history that a watch follows. */
+/** Tests how a watch decides whether a server is only lagging or has lost the watched history. */
 import { expect, test } from 'vitest'
 import { ClientError } from '../../src/client/errors.ts'
 import type { Http } from '../../src/client/transport/http.ts'
@@ -22,7 +22,7 @@ test.each([
   ['gone where a majority is not', { index: 49, clusterId: 'one' }, 'gone'],
   ['gone where another cluster answers', { index: 90, clusterId: 'other' }, 'gone'],
   ['the same where the answer tells nothing', { index: 0, clusterId: '' }, 'lags'],
-])('of a server that is behind the history is %s', async (_, answer, kind) => {
+])("when a server's index is behind the watch, the history counts as %s", async (_, answer, kind) => {
   const history = new WatchedHistory({ index: 50, clusterId: 'one' })
   expect(
     await history.verify(
@@ -34,13 +34,13 @@ test.each([
   ).toMatchObject({ kind })
 })
 
-test('who may not ask waits on; who finds no majority asks again', async () => {
+test('assumes that the server lags if the quorum read is denied, and throws if it fails with a retriable error', async () => {
   const history = new WatchedHistory({ index: 50, clusterId: 'one' })
   expect(await history.verify(POLLED, failing(false), '/a', undefined)).toEqual({ kind: 'lags' })
   await expect(history.verify(POLLED, failing(true), '/a', undefined)).rejects.toThrow(ClientError)
 })
 
-test('nobody is asked where nothing is missing', async () => {
+test('makes no quorum read when the server is not behind the watch', async () => {
   const history = new WatchedHistory({ index: 48, clusterId: 'one' })
   expect(await history.verify(POLLED, failing(true), '/a', undefined)).toEqual({ kind: 'same' })
   expect(await history.verify({ ...POLLED, index: 0 }, failing(true), '/a', undefined)).toEqual({ kind: 'same' })

@@ -1,4 +1,4 @@
-/** Which connections a lean client opens, keeps and closes. */
+/** Tests which connections a client with the `lean` option opens, keeps and closes. */
 
 import { expect, onTestFinished, test } from 'vitest'
 import { Http } from '../../src/client/transport/http.ts'
@@ -28,7 +28,7 @@ async function start() {
   return { ...server, holding, release: () => holding().then(() => held.pop().end(ANSWER)) }
 }
 
-test('parallel requests share a connection, a long burst earns more, and a renewal after it closes those', async () => {
+test('parallel requests share one connection, a large burst opens more, and a later renewal closes the extras', async () => {
   const server = await start()
   const client = leanOf(server)
   await reads(client, 12)
@@ -45,7 +45,7 @@ test('parallel requests share a connection, a long burst earns more, and a renew
   await expect.poll(() => client.renew(['/a'], { ttl: 30 }).then(() => openAt(server))).toBe(1)
 })
 
-test('late answers cost no handshake, also on the way from one slow server to the next', async () => {
+test('reuses a connection after a late response, even when failing over between slow servers', async () => {
   const servers = [await start(), await start()]
   const client = leanOf(...servers)
   for (const { url } of servers) await client.get('/a', { endpoint: url })
@@ -60,7 +60,7 @@ test('late answers cost no handshake, also on the way from one slow server to th
   expect(servers.map(({ sockets }) => sockets.length)).toEqual([1, 1])
 })
 
-test('a connection whose answer never comes is replaced', async () => {
+test('replaces a connection whose response never arrives', async () => {
   const server = await start()
   const client = leanOf(server)
   await client.get('/a')
@@ -69,7 +69,7 @@ test('a connection whose answer never comes is replaced', async () => {
   expect(server.sockets).toHaveLength(2)
 })
 
-test('a renewal goes ahead in the queue, and what gave up there is never sent', async () => {
+test('sends a renewal ahead of queued requests, and never sends a request that was cancelled in the queue', async () => {
   const server = await start()
   const client = leanOf(server)
   const calls = [client.get('/held'), client.get('/a')]
@@ -88,7 +88,7 @@ test('a renewal goes ahead in the queue, and what gave up there is never sent', 
   expect(server.asked).toEqual(['GET /v2/keys/held', 'POST /muster/v1/renew', 'GET /v2/keys/a', 'GET /v2/keys/b'])
 })
 
-test('a slow handshake outlives its request, and serves the next', async () => {
+test('a slow handshake continues after its request fails, and the next request uses the connection', async () => {
   const server = await start()
   const wire = await new TcpProxy(() => server.port).listen()
   onTestFinished(() => wire.close())
@@ -100,14 +100,14 @@ test('a slow handshake outlives its request, and serves the next', async () => {
   expect([wire.accepted, server.asked]).toEqual([1, ['GET /v2/keys/a']])
 })
 
-test('a server that closes each connection fails no write', async () => {
+test('writes succeed against a server that closes the connection after each response', async () => {
   const server = await startSecureOdd((_, answer) => answer.setHeader('connection', 'close').end(ANSWER))
   const client = leanOf(server)
   await Promise.all(['/a', '/b', '/c'].map((key) => client.set(key, '', { attemptsMax: 1 })))
   expect(server.asked).toHaveLength(3)
 })
 
-test('nobody waits for the end of a long answer', async () => {
+test('a request does not wait behind a response that is still streaming', async () => {
   const server = await startSecureOdd(({ url }, answer) =>
     url.includes('/long') ? answer.write('{') : answer.end(ANSWER),
   )
@@ -119,7 +119,7 @@ test('nobody waits for the end of a long answer', async () => {
   expect(await long).toBe(over.signal.reason)
 })
 
-test('retries end with their budget, and answers earn new ones', async () => {
+test('stops retrying when the retry budget is spent, and successful responses refill the budget', async () => {
   const server = await startSecureOdd(({ url }, answer) =>
     answer.writeHead(url.includes('/bad') ? 503 : 200).end(ANSWER),
   )
@@ -136,7 +136,7 @@ test('retries end with their budget, and answers earn new ones', async () => {
   expect(await attempts(clientOf([server.url], { ...SECURE, lean: true, syncMs: 0, retry }))).toBe(15)
 })
 
-test('the question for other members gets past requests that hang at the only known one', async () => {
+test('a member list request goes ahead of requests queued for the only known endpoint', async () => {
   const server = await start()
   const http = new Http({ ...SECURE, endpoints: [server.url], lean: true }, (settings) => new UndiciTransport(settings))
   onTestFinished(() => http.close())

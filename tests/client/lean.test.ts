@@ -1,4 +1,4 @@
-/** What a lean client spares the cluster once its renewals work. */
+/** Tests how a client with the `lean` option reduces the load on the cluster once its renewals succeed. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Members } from '../../src/client/cluster/members.ts'
 import { EndpointSync } from '../../src/client/failover/endpoint-sync.ts'
@@ -41,7 +41,7 @@ async function start(answer = async () => {}) {
 
 const slowly = async () => void vi.advanceTimersByTime(3000)
 
-test('while a stream tells of changes, it asks for the members in one round of ten', async () => {
+test('a lean client fetches the member list on only one sync in ten while an event stream is open', async () => {
   const { http, during } = await start()
   const endStream = http.beginPoll()
   expect(await during(10 * ROUND_MS)).toHaveLength(1)
@@ -49,7 +49,7 @@ test('while a stream tells of changes, it asks for the members in one round of t
   expect(await during(10 * ROUND_MS)).toHaveLength(10)
 })
 
-test('after a failure it asks for them at once only if no member is left', async () => {
+test('a lean client fetches the member list right after a failure only if all endpoints have failed', async () => {
   const { http, during } = await start()
   http.failOver(URLS[0], new Error('gone'))
   expect(await during(2000)).toEqual([])
@@ -60,18 +60,21 @@ test('after a failure it asks for them at once only if no member is left', async
 test.for([
   ['slowly does not take it', slowly, URLS[0]],
   ['at once takes it', async () => {}, URLS[1]],
-])('a watch that fails %s to another member', async ([, wait, current]) => {
-  const { http, during } = await start(async (url) => {
-    if (url === `${URLS[0]}/watch`) throw (await wait()) ?? new Error('no connection')
-  })
-  const ended = http.open({ method: 'GET', target: '/watch', waits: true }).catch(() => {})
-  await during(4000)
-  expect(http.endpoints.current).toBe(current)
-  await during(ROUND_MS)
-  await ended
-})
+])(
+  'only a fast watch failure makes a lean client fail over: one that fails %s to another member',
+  async ([, wait, current]) => {
+    const { http, during } = await start(async (url) => {
+      if (url === `${URLS[0]}/watch`) throw (await wait()) ?? new Error('no connection')
+    })
+    const ended = http.open({ method: 'GET', target: '/watch', waits: true }).catch(() => {})
+    await during(4000)
+    expect(http.endpoints.current).toBe(current)
+    await during(ROUND_MS)
+    await ended
+  },
+)
 
-test('it does not return to its own member while that is crowded', async () => {
+test('a lean client does not return to its preferred member while that member responds slowly', async () => {
   let isCrowded = true
   const { http, during } = await start(async (url) => (isCrowded && url.endsWith('/health') ? slowly() : undefined))
   http.failOver(URLS[0], new Error('gone'))

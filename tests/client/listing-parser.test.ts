@@ -1,4 +1,4 @@
-/** A listing is cut into nodes wherever the pieces of its text end. */
+/** Tests that the streaming parser splits a listing into nodes regardless of chunk boundaries. */
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -25,11 +25,11 @@ const dir = (path: string, ttlSeconds?: number): ListedNode => ({ path, dir: tru
 const TREE = `{"action":"get","node":{"dir":true,"nodes":[{"key":"/a","value":"x \\"q\\" \\\\","modifiedIndex":7,"createdIndex":7},{"key":"/d","dir":true,"expiration":"2026-11-21T17:39:47.4Z","ttl":9,"nodes":[{"key":"/d/ü","value":"{\\u003c}\\n","expiration":"2026-11-21T17:39:47Z","modifiedIndex":9,"createdIndex":9},{"key":"/d/e","dir":true,"modifiedIndex":9,"createdIndex":9}],"modifiedIndex":9,"createdIndex":9}]}}\n`
 const NODES = [dir('/'), file('/a', 'x "q" \\'), dir('/d', 9), file('/d/ü', '{<}\n', 0), dir('/d/e')]
 
-test('directories come before what they hold, with what is left of their time', () => {
+test('emits directories before their children, with their remaining TTL', () => {
   expect(parse(TREE)).toEqual({ nodes: NODES, complete: true })
 })
 
-test('it does not matter where the text is cut into pieces', () => {
+test('gives the same result for any chunk boundaries', () => {
   fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 20 }), (cuts) => {
       expect(parse(TREE, cuts)).toEqual({ nodes: NODES, complete: true })
@@ -43,7 +43,7 @@ interface Tree {
   readonly [name: string]: string | Tree
 }
 
-test('any tree that JSON can say is read as it is', () => {
+test('parses randomly generated trees correctly', () => {
   const name = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 6 }).filter((text) => !text.includes('/'))
   const { tree } = fc.letrec<{ tree: Tree }>((tie) => ({
     tree: fc.dictionary(name, fc.oneof(fc.string({ unit: 'grapheme' }), tie('tree') as fc.Arbitrary<Tree>), {
@@ -72,11 +72,11 @@ test('any tree that JSON can say is read as it is', () => {
   )
 })
 
-test('a text that ends early is not complete, wherever it ends', () => {
+test('reports a truncated listing as incomplete, wherever it is cut', () => {
   for (let length = 0; length < TREE.length - 1; length++) expect(parse(TREE.slice(0, length)).complete).toBe(false)
 })
 
-test('a value of ten megabytes in small pieces takes no more than its share of time', () => {
+test('parses a value of nearly 10 MB that arrives in 64 KiB chunks', () => {
   const value = '\\"x'.repeat(3_000_000)
   const text = `{"action":"get","node":{"key":"/big","value":"${value}","modifiedIndex":1,"createdIndex":1}}`
   const cuts = Array.from({ length: text.length / 65_536 }, (_, at) => at * 65_536)
@@ -94,6 +94,6 @@ test.each([
   ['{"action":"get","node":{}} {}', /text after its end/],
   ['{"node" "x"}', /name without a value/],
   ['{"action":"get","node":{"value":"\\q"}}', /malformed text/],
-])('what is no listing is said to be none: %s', (text, reason) => {
+])('rejects the malformed listing %s', (text, reason) => {
   expect(() => parse(text)).toThrow(reason)
 })

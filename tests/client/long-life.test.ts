@@ -1,4 +1,4 @@
-/** What changes under a client that runs for years: members, passwords, certificates, and which member is current. */
+/** Tests changes that a long-running client must survive: membership, passwords, certificates and members that become stale. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -10,7 +10,7 @@ import { clientOf, startOdd } from '../support/odd-server.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { startWithUsersOn } from '../support/users-on.ts'
 
-test('published URLs are used once they answer for this cluster, and a stranger sees no password', async () => {
+test('uses an advertised URL only after verifying its cluster id, and sends no password to another cluster', async () => {
   const logins = []
   const serve = (clusterId, urls = []) =>
     startOdd((request, response) => {
@@ -28,7 +28,7 @@ test('published URLs are used once they answer for this cluster, and a stranger 
   expect([logins, pinned.endpoints]).toEqual([[undefined], [balancer.url]])
 })
 
-test('a view outlives a change of the password, whether the file or the cluster gets it first', async () => {
+test('the client survives a password rotation, whether the password file or the cluster changes first', async () => {
   const users = await startWithUsersOn(['/app*'])
   const root = users.as('root:r')
   const change = (password) => root.request('PUT', '/v2/auth/users/al', { body: { user: 'al', password } })
@@ -50,7 +50,7 @@ test('a view outlives a change of the password, whether the file or the cluster 
   await expect(client.get('/secret')).rejects.toMatchObject({ status: 401, login: 'accepted' })
 })
 
-test('certificates are replaced only by a whole pair', async () => {
+test('reloads TLS files only when the certificate and the key form a valid pair', async () => {
   const ca = new TestAuthority()
   const { certFile, keyFile, trustedCaFile: caFile } = await ca.writeSide(await scratchDir())
   const credentials = new ClientCredentials({ tls: { certFile, keyFile, caFile } })
@@ -70,7 +70,7 @@ test('certificates are replaced only by a whole pair', async () => {
   expect(credentials.tls()).toEqual({ cert, key, ca: nextCa })
 })
 
-test('readers and streams leave a member that says that it is stale', async () => {
+test('reads and streams fail over from a member that reports itself as stale', async () => {
   const members = [await startHttp(), await startHttp()]
   const [stuck, current] = members
   for (const member of members) {

@@ -1,4 +1,4 @@
-/** Members, endpoints that the cluster tells of, and servers of other times. */
+/** Tests the members API, endpoint sync, redirects from older etcd versions, status and snapshots. */
 import { PassThrough } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import type { FailoverSeen } from '../../src/client/options.ts'
@@ -7,8 +7,8 @@ import { deadPort } from '../support/tcp-proxy.ts'
 
 const MEMBER = { id: 'a1', name: 'm1', peerURLs: ['http://127.0.0.1:1'], clientURLs: ['http://127.0.0.1:2'] }
 
-describe('members', () => {
-  test('are added, changed and removed, by requests of JSON that are sent once', async () => {
+describe('the members API', () => {
+  test('add, update and remove each send exactly one request', async () => {
     const bodies: string[] = []
     const odd = await startOdd((request, response) => {
       let body = ''
@@ -38,7 +38,7 @@ describe('members', () => {
     expect(error.message).toContain('permanently removed')
   })
 
-  test('are waited for until they vote, at the server that lists them', async () => {
+  test('promote polls the server until the learner has become a voter', async () => {
     let learners = ['a1']
     const odd = await startOdd((request, response) => {
       if (request.url === '/v2/members') response.end(JSON.stringify({ members: [MEMBER] }))
@@ -58,20 +58,20 @@ describe('members', () => {
     expect(await waiting).toBe(reason)
   })
 
-  test('have no leader during an election, which is no error', async () => {
+  test('leader returns undefined during an election', async () => {
     const odd = await startOdd((_request, response) => response.writeHead(503).end('{"message":"During election"}'))
     expect(await clientOf([odd.url]).members.leader()).toBeUndefined()
     expect(odd.asked).toHaveLength(1)
   })
 
-  test('of a server that answers nonsense are an error', async () => {
+  test('list fails with MUSTER_CLIENT_BAD_ANSWER on a malformed response', async () => {
     const odd = await startOdd((_request, response) => response.end('{"members":5}'))
     expect(await errorOf(clientOf([odd.url]).members.list())).toMatchObject({ code: 'MUSTER_CLIENT_BAD_ANSWER' })
   })
 })
 
-describe('endpoints', () => {
-  test('are taken from the members, and used when those given are gone', async () => {
+describe('endpoint sync', () => {
+  test('learns endpoints from the member list and fails over to them', async () => {
     const { url, client: direct } = await startRig()
     const { clusterId } = await direct.set('/a', '1')
     const telling = await startOdd((request, response) => {
@@ -93,7 +93,7 @@ describe('endpoints', () => {
     expect(seen).toMatchObject([{ from: telling.url, to: url, error: { code: 'MUSTER_CLIENT_UNREACHABLE' } }])
   })
 
-  test('stay as they are when the cluster tells none, or cannot be asked', async () => {
+  test('keeps the endpoints when the member list is empty or the cluster is unreachable', async () => {
     const odd = await startOdd((_request, response) => response.end('{"members":[]}'))
     const client = clientOf([odd.url])
     expect(await client.sync()).toEqual([odd.url])
@@ -102,7 +102,7 @@ describe('endpoints', () => {
     expect(dead.endpoints).toHaveLength(1)
   })
 
-  test('are asked for time and again where that is wanted, until the client is closed', async () => {
+  test('repeats every syncMs until the client is closed', async () => {
     let urls = ['http://127.0.0.1:2']
     const odd = await startOdd((_request, response) =>
       response.end(JSON.stringify({ members: [{ ...MEMBER, clientURLs: urls }] })),
@@ -120,7 +120,7 @@ describe('endpoints', () => {
     expect(odd.asked).toHaveLength(length)
   })
 
-  test('come from /v2/machines where there is nothing else', async () => {
+  test('falls back to /v2/machines when /v2/members returns 404', async () => {
     const odd = await startOdd((request, response) => {
       if (request.url === '/v2/machines') response.end('http://127.0.0.1:4001, http://127.0.0.1:4002')
       else response.writeHead(404).end('404 page not found\n')
@@ -130,8 +130,8 @@ describe('endpoints', () => {
   })
 })
 
-describe('a follower of etcd 0.4', () => {
-  test('that sends a writer to the leader is believed', async () => {
+describe('redirects from an etcd 0.4 follower', () => {
+  test('the client follows a 307 redirect to the leader for writes', async () => {
     const { url, client: direct } = await startRig()
     const follower = await startOdd((request, response) =>
       response.writeHead(307, { location: `${url}${request.url}` }).end('<a>'),
@@ -143,7 +143,7 @@ describe('a follower of etcd 0.4', () => {
     expect((await direct.get('/', { recursive: true })).node.nodes?.map(({ key }) => key)).toEqual(['/q'])
   })
 
-  test('is not told whom to send the password to', async () => {
+  test('the client sends credentials to a redirect target only if it is a configured endpoint', async () => {
     const seen: (string | undefined)[] = []
     const other = await startOdd((request, response) => {
       seen.push(request.headers.authorization)
@@ -157,7 +157,7 @@ describe('a follower of etcd 0.4', () => {
     expect(seen).toEqual([undefined, `Basic ${Buffer.from('root:p:w').toString('base64')}`])
   })
 
-  test('that leads in a circle is left', async () => {
+  test('the client stops following a redirect loop after five redirects', async () => {
     const odd = await startOdd((request, response) => response.writeHead(307, { location: String(request.url) }).end())
     expect(await errorOf(clientOf([odd.url]).set('/a', '1'))).toMatchObject({ status: 307 })
     expect(odd.asked).toHaveLength(6)
@@ -165,12 +165,12 @@ describe('a follower of etcd 0.4', () => {
 })
 
 describe('status', () => {
-  test('of a server that is neither muster nor etcd is an error', async () => {
+  test('fails for a server that is neither muster nor etcd', async () => {
     const odd = await startOdd((_request, response) => response.writeHead(404).end('<html>'))
     expect(await errorOf(clientOf([odd.url]).status())).toMatchObject({ status: 404 })
   })
 
-  test('of one server is asked of that one, and of no other', async () => {
+  test('queries only the given endpoint and does not fail over', async () => {
     const { url } = await startRig()
     const dead = `http://127.0.0.1:${await deadPort()}`
     const client = clientOf([url, dead])
@@ -181,7 +181,7 @@ describe('status', () => {
 })
 
 describe('a snapshot', () => {
-  test('that is cut is an error, and its stream is not ended as if it were whole', async () => {
+  test('fails on a truncated response and does not end the output stream', async () => {
     const odd = await startOdd((_request, response) => {
       response.writeHead(200, { 'x-etcd-index': '7' })
       response.write('{"action":"get","node":{"dir":true,"nodes":[', () => response.destroy())
@@ -192,7 +192,7 @@ describe('a snapshot', () => {
     expect(into.readableEnded).toBe(false)
   })
 
-  test('without hidden keys is taken where those are refused', async () => {
+  test('omits hidden keys when access to them is denied', async () => {
     const odd = await startOdd((request, response) => {
       if (String(request.url).startsWith('/muster')) response.writeHead(401).end(errorText(110))
       else response.writeHead(200, { 'x-etcd-index': '7' }).end(eventText('get', '/a', '1', 7))

@@ -1,4 +1,7 @@
-/** The given endpoints say which cluster is meant. All with TLS and a token, through each kind of connection. */
+/**
+ * Tests that the configured endpoints determine which cluster the client uses. All tests use TLS and a token, with each kind of connection.
+ * A "twin" is a different cluster with the same cluster id.
+ */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { identityHeaders, isSameCluster, parseIdentityHeaders } from '../../src/platform/cluster-identity.ts'
 import { clientOf, errorOf, errorText, eventText, shortClientOf } from '../support/odd-server.ts'
@@ -15,7 +18,7 @@ test.for([
   ['twins that were both taken over from etcd', { disks: { m1: 'x', m2: 'y' } }, { disks: { m2: 'z' } }, false],
   ['a twin that was taken over from etcd', { founding: 'f', disks: { m1: 'x' } }, { disks: { m1: 'z' } }, false],
   ['a cluster from etcd with a new member', { disks: { m1: 'x', m2: 'y' } }, { disks: { m2: 'y', m3: 'z' } }, true],
-])('identities, sent as headers: %s', ([, a, b, isSame]) => {
+])('isSameCluster compares identities read from response headers: %s', ([, a, b, isSame]) => {
   const [one, other] = [a, b].map((identity) => {
     const pairs = identityHeaders({ clusterId: 'id', ...identity })
     return parseIdentityHeaders(
@@ -40,7 +43,7 @@ describe.for([
     return { given, client, read, warnings }
   }
 
-  test('checks a learned URL once for each connection', async () => {
+  test('verifies the cluster identity of a learned URL once per connection', async () => {
     const member = await startOfCluster('id', { founding: 'ours' })
     const { given, client, read } = await start(member.url)
     await client.sync()
@@ -50,7 +53,7 @@ describe.for([
     expect(member.asked).toEqual([CHECK, 'GET /v2/keys/a'])
   })
 
-  test('sends nothing to a twin that takes over the address of a member, however long ours is down', async () => {
+  test("sends only identity checks to a different cluster at a member's address, even after a long outage", async () => {
     vi.useFakeTimers({ toFake: ['performance'] })
     onTestFinished(() => vi.useRealTimers())
     const [member, twin] = [
@@ -74,14 +77,14 @@ describe.for([
     expect(warnings).toEqual([expect.stringContaining(`not using ${url}: another cluster answers there`)])
   })
 
-  test('checks a server that its first call names', async () => {
+  test('verifies the cluster identity of an endpoint that is passed to its first call', async () => {
     const twin = await startOfCluster('id', { founding: 'twin' })
     const { read } = await start(twin.url)
     expect(await errorOf(read({ endpoint: twin.url }))).toMatchObject({ code: 'MUSTER_CLIENT_OTHER_CLUSTER' })
     expect(new Set(twin.asked)).toEqual(new Set([CHECK]))
   })
 
-  test('follows another cluster at a given endpoint, says so, and then trusts only members of that one', async () => {
+  test('switches to a new cluster at a configured endpoint, logs a warning and then trusts only its members', async () => {
     const member = await startOfCluster('id', { founding: 'ours', isHealthy: false })
     const { given, read, warnings } = await start(member.url)
     await errorOf(read({ endpoint: member.url }))
@@ -95,7 +98,7 @@ describe.for([
     expect(await read({ endpoint: member.url })).toBe('restored')
   })
 
-  test('takes no founding from a learned URL', async () => {
+  test('does not adopt a cluster incarnation id from a learned URL', async () => {
     const twin = await startOfCluster('id', { founding: 'twin' })
     const { given, read, warnings } = await start(twin.url)
     // As a member of 1.3.0, by which the twin cannot be told apart.
@@ -110,7 +113,7 @@ describe.for([
     [500, errorText(301, 'it is loading'), /it is loading/],
     [421, 'not on the whitelist', /does not say which cluster it belongs to.*421/],
     [200, 'a web page', /another cluster answers/],
-  ])('sends nothing to a server that shows no identity (status %s)', async ([status, text, message]) => {
+  ])('sends no write to a server that reports no cluster identity (status %s)', async ([status, text, message]) => {
     const server = await startSecureOdd((_, response) => response.writeHead(status).end(text))
     const { client } = await start(server.url)
     const error = await errorOf(client.set('/a', '1', { endpoint: server.url }))
@@ -118,7 +121,7 @@ describe.for([
     expect(new Set(server.asked)).toEqual(new Set([CHECK]))
   })
 
-  test('gives up a check that gets no answer when it is closed', async () => {
+  test('aborts a pending identity check when it is closed', async () => {
     const server = await startSecureOdd(() => {})
     const { client } = await start(server.url, { timeoutMs: 60_000 })
     const write = errorOf(client.set('/a', '1', { endpoint: server.url }))
@@ -129,7 +132,7 @@ describe.for([
   })
 })
 
-test('a watch says resync when the client has followed a twin whose index is further', async () => {
+test('a watch yields a resync when the client switches to another cluster incarnation with a higher index', async () => {
   let founding = 'ours'
   const server = await startSecureOdd((_, response) => {
     const index = founding === 'ours' ? 5 : 90

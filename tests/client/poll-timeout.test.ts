@@ -1,4 +1,4 @@
-/** How long polls wait, so that the history of a busy server is not lost. */
+/** Tests the timeout of long polls, which adapts so that a watch does not fall out of a busy server's event history. */
 import { expect, test } from 'vitest'
 import { PollTimeout } from '../../src/client/watch/poll-timeout.ts'
 
@@ -13,12 +13,12 @@ function lengths(eventsPerS: number, polls: number, pollMsMax = 30_000): readonl
   return all
 }
 
-test('polls grow to their full length on a quiet server', () => {
+test('the poll timeout doubles up to its maximum on an idle server', () => {
   expect(lengths(0, 8)).toEqual([1, 1, 2, 4, 8, 16, 30, 30])
   expect(lengths(1, 8)).toEqual([1, 1, 2, 4, 8, 16, 30, 30])
 })
 
-test('polls stay within half of what etcd remembers', () => {
+test("the poll timeout covers at most about half of etcd's 1,000-event history", () => {
   for (const rate of [20, 50, 100, 400, 500]) {
     const last = lengths(rate, 20).at(-1) as number
     expect(last * rate, `${rate} events a second`).toBeLessThanOrEqual(505)
@@ -26,12 +26,12 @@ test('polls stay within half of what etcd remembers', () => {
   }
 })
 
-test('polls are never so short that they become a burden, nor longer than they may be', () => {
+test('the poll timeout is at least one second, unless the configured maximum is lower', () => {
   expect(Math.min(...lengths(100_000, 20))).toBe(1)
   expect(lengths(0, 5, 50)).toEqual([0.05, 0.05, 0.05, 0.05, 0.05])
 })
 
-test('a server that was left behind counts as quiet', () => {
+test('treats a server whose index went backwards as idle', () => {
   const pace = new PollTimeout(30_000)
   pace.recordPoll(1_000, 1_000)
   pace.recordPoll(10, 2_000)

@@ -1,10 +1,10 @@
-/** Which error a caller gets when the servers fail in different ways. */
+/** Tests which error a caller gets when the servers fail in different ways. */
 import { expect, onTestFinished, test } from 'vitest'
 import { LoadingServer } from '../../src/http/loading-server.ts'
 import { clientOf, errorOf, startOdd, startRig } from '../support/odd-server.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
 
-test('a dead member that is asked last does not hide the refusal of another', async () => {
+test("reports one member's rejection instead of a later connection error from another member", async () => {
   const message = 'ask again in 2 s (MUSTER_MEMBERS_UNSETTLED)'
   const { url } = await startOdd((_, response) =>
     response.writeHead(500, { 'content-type': 'application/json' }).end(JSON.stringify({ message })),
@@ -21,7 +21,7 @@ test('an error response without a message is reported by its status alone', asyn
   expect((await errorOf(clientOf([url]).members.list())).message).toBe('status 503')
 })
 
-test('a write goes on to the next member if the first is still starting', async () => {
+test('a write fails over to the next member if the first is still starting', async () => {
   const loading = () => ({ phase: 'joining', rows: 0, share: 0, sentence: 'waiting' })
   const log = { debug() {}, info() {}, warn() {}, error() {} }
   const starting = new LoadingServer({ log, limits: {}, hostWhitelist: [], name: 'm1', version: '', loading })

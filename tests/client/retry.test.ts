@@ -1,4 +1,4 @@
-/** What is sent again, how often, and what the error then says of the request's fate. */
+/** Tests which requests are retried, how often, and whether the error reports a definite or an unknown outcome. */
 import { createServer } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { MusterClient } from '../../src/client/client.ts'
@@ -45,14 +45,14 @@ const ONCE: readonly (readonly [string, Call])[] = [
   ['a request that is no read', (client) => client.request('PUT', '/v2/auth/enable')],
 ]
 
-describe('after an answer that leaves the fate open', () => {
-  test.each(REPEATABLE)('%s is sent again', async (_, call) => {
+describe('retries after an error response', () => {
+  test.each(REPEATABLE)('%s is retried when the outcome is unknown', async (_, call) => {
     const server = await startFailing(2, TIMED_OUT)
     await call(secureClientOf([server.url]))
     expect(server.asked).toHaveLength(3)
   })
 
-  test.each(ONCE)('%s is never sent again, whatever is configured', async (_, call) => {
+  test.each(ONCE)('%s is never retried when the outcome is unknown, whatever the retry options', async (_, call) => {
     const server = await startFailing(1, TIMED_OUT)
     const other = await startFailing(0, '')
     const client = secureClientOf([server.url, other.url], {
@@ -62,30 +62,33 @@ describe('after an answer that leaves the fate open', () => {
     expect([server.asked.length, other.asked.length]).toEqual([1, 0])
   })
 
-  test.each(ONCE)('that says that nothing was done, %s is sent again', async (_, call) => {
+  test.each(ONCE)('%s is retried when the response shows that it was not applied', async (_, call) => {
     const server = await startFailing(1, LIMIT)
     await call(secureClientOf([server.url]))
     expect(server.asked).toHaveLength(2)
   })
 })
 
-describe('a refusal that may be the echo of our own first write', () => {
+describe('a failed precondition on a retried write', () => {
   test.each([
     ['add', 105, REPEATABLE[2]?.[1] as Call],
     ['cas', 101, REPEATABLE[4]?.[1] as Call],
     ['cad', 100, REPEATABLE[5]?.[1] as Call],
-  ])('of %s is not definite, and says why', async (_, code, call) => {
-    let asked = 0
-    const server = await startSecureOdd((request, response) => {
-      asked += 1
-      if (asked === 1) request.socket.destroy()
-      else response.writeHead(412).end(errorText(code))
-    })
-    const error = await errorOf(call(secureClientOf([server.url])))
-    expect(error).toMatchObject({ code, definite: false, index: 7, cause: { code: 'MUSTER_CLIENT_UNREACHABLE' } })
-  })
+  ])(
+    'for %s, is reported as an unknown outcome, because the first attempt may have been applied',
+    async (_, code, call) => {
+      let asked = 0
+      const server = await startSecureOdd((request, response) => {
+        asked += 1
+        if (asked === 1) request.socket.destroy()
+        else response.writeHead(412).end(errorText(code))
+      })
+      const error = await errorOf(call(secureClientOf([server.url])))
+      expect(error).toMatchObject({ code, definite: false, index: 7, cause: { code: 'MUSTER_CLIENT_UNREACHABLE' } })
+    },
+  )
 
-  test('is definite when the first one surely did nothing', async () => {
+  test('is a definite failure when the first attempt was certainly not applied', async () => {
     let asked = 0
     const server = await startSecureOdd((_request, response) => {
       asked += 1
@@ -95,8 +98,8 @@ describe('a refusal that may be the echo of our own first write', () => {
   })
 })
 
-describe('the budget', () => {
-  test('ends retries after so many requests', async () => {
+describe('retry limits and backoff', () => {
+  test('stops retrying after attemptsMax requests', async () => {
     const server = await startFailing(100, TIMED_OUT)
     const client = secureClientOf([server.url], { retry: { attemptsMax: 4, delayMsMin: 1, delayMsMax: 2 } })
     expect(await errorOf(client.get('/a'))).toMatchObject({ code: 300, retriable: true, definite: true })
@@ -105,7 +108,7 @@ describe('the budget', () => {
     expect(server.asked).toHaveLength(5)
   })
 
-  test('lets every server be asked once, however many there are', async () => {
+  test('tries every endpoint once even if there are more endpoints than attemptsMax', async () => {
     const ports = await Promise.all(Array.from({ length: 8 }, () => deadPort()))
     const { url } = await startRig()
     const urls = [...ports.map((port) => `http://127.0.0.1:${port}`), url]
@@ -115,7 +118,7 @@ describe('the budget', () => {
     })
   })
 
-  test('ends them too when the time of the call is over and every server was asked', async () => {
+  test('stops retrying once the call has timed out and every endpoint has been tried', async () => {
     const silent = await startSecureOdd(() => undefined)
     const other = await startSecureOdd(() => undefined)
     // Counted by the client: on a busy machine the time can be over before a server has finished its handshake.
@@ -128,7 +131,7 @@ describe('the budget', () => {
     expect(performance.now() - beganMs).toBeGreaterThanOrEqual(295)
   })
 
-  test('makes pauses that grow, are not alike and stay below their limit', async () => {
+  test('uses exponential backoff with jitter, capped at delayMsMax', async () => {
     const seen: RetrySeen[] = []
     const hooks: ClientHooks = { retry: (retry) => seen.push(retry) }
     const client = secureClientOf([`http://127.0.0.1:${await deadPort()}`], {
@@ -146,7 +149,7 @@ describe('the budget', () => {
     expect(new Set(seen.map(({ delayMs }) => delayMs)).size).toBeGreaterThan(4)
   })
 
-  test('has no pause before a server that was not asked yet', async () => {
+  test('does not back off before trying an untried endpoint', async () => {
     const seen: RetrySeen[] = []
     const dead = await Promise.all([deadPort(), deadPort(), deadPort()])
     const { url } = await startRig()
@@ -157,8 +160,8 @@ describe('the budget', () => {
   })
 })
 
-describe('a connection that fails', () => {
-  test('while it is made has carried nothing, whatever the error is called', async () => {
+describe('a connection failure', () => {
+  test('during the TLS handshake is a definite failure, because nothing was sent', async () => {
     // A listener that speaks no TLS: the handshake fails.
     const server = createServer((socket) => socket.on('error', () => undefined).end('no TLS here\r\n'))
     await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
@@ -169,14 +172,14 @@ describe('a connection that fails', () => {
     expect(error.message).toMatch(/SSL|TLS|socket/i)
   })
 
-  test('later may have carried the request, whatever the error is called', () => {
+  test('after connecting leaves the outcome unknown, whatever the error code', () => {
     for (const code of ['EHOSTUNREACH', 'ENETUNREACH', 'ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC', 'ECONNRESET']) {
       const thrown = Object.assign(new Error('read'), { code, syscall: 'read' })
       expect(asClientError(thrown, 'http://a:1', false)).toMatchObject({ definite: false, retriable: true })
     }
   })
 
-  test('that is never made is given up, and has carried nothing', async () => {
+  test('from a handshake timeout is a definite failure, because nothing was sent', async () => {
     // A listener that never answers the handshake.
     const sockets = []
     const server = createServer((socket) => sockets.push(socket.on('error', () => undefined)))
@@ -189,8 +192,8 @@ describe('a connection that fails', () => {
   })
 })
 
-describe('what is under way', () => {
-  test('has a bound: one call more is refused, and nothing is sent', async () => {
+describe('limits on requests in flight', () => {
+  test('a call beyond requestsMax fails with MUSTER_CLIENT_BUSY and is not sent', async () => {
     const silent = await startSecureOdd(() => undefined)
     const client = secureClientOf([silent.url], { requestsMax: 3 })
     const over = new AbortController()
@@ -205,7 +208,7 @@ describe('what is under way', () => {
     expect(silent.asked.some((line) => line.includes('/b'))).toBe(false)
   })
 
-  test('of watches has another, and they take no connection from calls', async () => {
+  test('watches are limited separately by watchesMax and do not use the connections of other calls', async () => {
     const { client: writer, url } = await startRig()
     await writer.set('/a', '1')
     const client = secureClientOf([url], { connectionsMax: 1, watchesMax: 20 })

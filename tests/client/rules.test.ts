@@ -1,4 +1,7 @@
-/** What holds for every call: its signal ends it, closing ends everything, nothing is left behind, hooks hear of it. */
+/**
+ * Tests rules that apply to every call: its abort signal ends it, closing the client ends everything, nothing leaks, and hooks are
+ * notified.
+ */
 import { PassThrough } from 'node:stream'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MusterClient } from '../../src/client/client.ts'
@@ -62,13 +65,13 @@ function methods(): readonly string[] {
   return [...names]
 }
 
-test('every method is held to these rules', () => {
+test('every public client method is covered by the tests in this file', () => {
   const others = ['constructor', 'namespace', 'watch', 'follow', 'followTogether', 'close']
   expect(methods().filter((name) => CALLS[name] === undefined && !others.includes(name))).toEqual([])
 })
 
 describe('a call', () => {
-  test.each(EACH)('%s ends with the reason of its signal, while it waits and before it begins', async (_, call) => {
+  test.each(EACH)('%s rejects with the abort reason, whether aborted before or during the request', async (_, call) => {
     const silent = await startOdd(() => undefined)
     const client = clientOf([silent.url])
     const over = new AbortController()
@@ -82,7 +85,7 @@ describe('a call', () => {
     expect(silent.asked).toHaveLength(length)
   })
 
-  test.each(EACH)('%s ends with the reason of its signal while it rests', async (_, call) => {
+  test.each(EACH)('%s rejects with the abort reason when aborted during backoff', async (_, call) => {
     const over = new AbortController()
     const reason = new Error('enough')
     const client = clientOf([`http://127.0.0.1:${await deadPort()}`], {
@@ -92,18 +95,21 @@ describe('a call', () => {
     expect(await errorOf(call(client, { signal: over.signal }))).toBe(reason)
   })
 
-  test.each(EACH)('%s ends when the client is closed, and is refused afterwards', async (_, call) => {
-    const silent = await startOdd(() => undefined)
-    const client = clientOf([silent.url])
-    const waiting = errorOf(call(client, {}))
-    await expect.poll(() => silent.asked.length).toBeGreaterThan(0)
-    await client.close()
-    expect(await waiting).toMatchObject({ code: 'MUSTER_CLIENT_CLOSED', retriable: false })
-    expect(await errorOf(call(client, {}))).toMatchObject({ code: 'MUSTER_CLIENT_CLOSED', definite: true })
-  })
+  test.each(EACH)(
+    '%s rejects with MUSTER_CLIENT_CLOSED when the client is closed before or during the call',
+    async (_, call) => {
+      const silent = await startOdd(() => undefined)
+      const client = clientOf([silent.url])
+      const waiting = errorOf(call(client, {}))
+      await expect.poll(() => silent.asked.length).toBeGreaterThan(0)
+      await client.close()
+      expect(await waiting).toMatchObject({ code: 'MUSTER_CLIENT_CLOSED', retriable: false })
+      expect(await errorOf(call(client, {}))).toMatchObject({ code: 'MUSTER_CLIENT_CLOSED', definite: true })
+    },
+  )
 })
 
-describe('a body that is under way', () => {
+describe('a partially received response body', () => {
   const readers: Readonly<Record<string, (client: MusterClient, signal?: AbortSignal) => Promise<unknown>>> = {
     list: async (client, signal) => {
       for await (const _ of (await client.list('/', { signal })).nodes);
@@ -111,33 +117,30 @@ describe('a body that is under way', () => {
     snapshot: (client, signal) => client.snapshot(new PassThrough().resume(), { signal }),
     get: (client, signal) => client.get('/', { signal }),
   }
-  test.each(Object.entries(readers))(
-    'of %s ends with the reason of the signal, and with the client',
-    async (_, read) => {
-      let begun = 0
-      const odd = await startOdd((_request, response) => {
-        response.writeHead(200, { 'x-etcd-index': '7' })
-        response.write('{"action":"get","node":{"dir":true,"nodes":[{"key":"/a","value":"1"},', () => {
-          begun += 1
-        })
+  test.each(Object.entries(readers))('%s rejects when its signal aborts or the client is closed', async (_, read) => {
+    let begun = 0
+    const odd = await startOdd((_request, response) => {
+      response.writeHead(200, { 'x-etcd-index': '7' })
+      response.write('{"action":"get","node":{"dir":true,"nodes":[{"key":"/a","value":"1"},', () => {
+        begun += 1
       })
-      const client = clientOf([odd.url])
-      const over = new AbortController()
-      const reason = new Error('enough')
-      const bySignal = errorOf(read(client, over.signal))
-      const byClient = errorOf(read(client))
-      await expect.poll(() => begun).toBe(2)
-      over.abort(reason)
-      expect(await bySignal).toBe(reason)
-      await client.close()
-      expect(await byClient).toMatchObject({ code: 'MUSTER_CLIENT_CLOSED' })
-    },
-  )
+    })
+    const client = clientOf([odd.url])
+    const over = new AbortController()
+    const reason = new Error('enough')
+    const bySignal = errorOf(read(client, over.signal))
+    const byClient = errorOf(read(client))
+    await expect.poll(() => begun).toBe(2)
+    over.abort(reason)
+    expect(await bySignal).toBe(reason)
+    await client.close()
+    expect(await byClient).toMatchObject({ code: 'MUSTER_CLIENT_CLOSED' })
+  })
 })
 
-describe('a loop', () => {
+describe('a watch or follow iterator', () => {
   test.each(['watch', 'follow'] as const)(
-    '%s ends without an error: by its signal, by its client, by a break',
+    '%s ends without an error on abort, on client close and on break',
     async (kind) => {
       const { client, http, url } = await startRig()
       await client.set('/a', '1')
@@ -155,7 +158,7 @@ describe('a loop', () => {
     },
   )
 
-  test('that is slow or breaks holds up no other of the same client', async () => {
+  test('a slow or throwing consumer does not block other watches of the same client', async () => {
     const { client } = await startRig()
     const { index } = await client.set('/a', '0')
     const slow = client.watch('/a', { from: index })
@@ -182,8 +185,8 @@ async function drain(loop: AsyncIterable<unknown>): Promise<number> {
   return count
 }
 
-describe('a client that is closed', () => {
-  test('ends what is held and what is waited for', async () => {
+describe('a closed client', () => {
+  test('ends its sessions, locks and leaderships, and rejects pending waits', async () => {
     const { url } = await startRig()
     const held = new EntryClient({ endpoints: [url] })
     onTestFinished(() => held.close())
@@ -220,7 +223,7 @@ describe('a client that is closed', () => {
     await session.close()
   })
 
-  test('is refused a session, a lock and a campaign', async () => {
+  test('rejects new sessions, locks and campaigns', async () => {
     const client = new EntryClient({ endpoints: ['127.0.0.1:1'] })
     await client.close()
     for (const call of [client.session(), client.lock('/l'), client.election('/e').campaign('one').next()]) {
@@ -229,7 +232,7 @@ describe('a client that is closed', () => {
   })
 })
 
-test('a listing that nobody begins to read gives its connection back, and a closed client is no reason to end', async () => {
+test('an unread listing releases its connection after a timeout, and a body error does not crash the process', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   const body = new PassThrough()
@@ -240,7 +243,7 @@ test('a listing that nobody begins to read gives its connection back, and a clos
   await expect(nodes.next()).rejects.toMatchObject({ code: 'MUSTER_CLIENT_ANSWER_CUT' })
 })
 
-test('a program that closes its client ends by itself, without a word', { timeout: 60_000 }, async () => {
+test('a program exits by itself with no warnings after closing its client', { timeout: 60_000 }, async () => {
   const { url } = await startRig()
   const dead = `http://127.0.0.1:${await deadPort()}`
   const program = `
@@ -275,7 +278,7 @@ test('a program that closes its client ends by itself, without a word', { timeou
 })
 
 describe('hooks', () => {
-  test('hear of each request as a trace needs it', async () => {
+  test('receive the method, target, endpoint, status, attempt and duration of each request', async () => {
     const seen: RequestSeen[] = []
     const failovers: FailoverSeen[] = []
     const { url } = await startRig()
@@ -301,7 +304,7 @@ describe('hooks', () => {
   test.each([
     ['throw', fail],
     ['reject', async () => fail()],
-  ])('that %s are logged and change nothing', async (_, fail) => {
+  ])('when hooks %s, the error is logged and the call still succeeds', async (_, fail) => {
     const { url } = await startRig()
     const words: string[] = []
     const logger = { debug: () => undefined, warn: (_fields: object, message: string) => words.push(message) }
@@ -328,19 +331,19 @@ test.each([
   { timeoutMs: 2 ** 31 },
   { syncMs: 2 ** 31 },
   { auth: { username: 'a:b', password: 'c' } },
-])('options that make no sense are refused: %j', (options) => {
+])('rejects the invalid options %j', (options) => {
   expect(() => new MusterClient({ endpoints: ['a:1'], ...options })).toThrow(RangeError)
 })
 
 // A timer that is given more runs out at once: without the bound a watch would ask without a pause.
-test.each([0, -1, Number.NaN, 2 ** 31, Infinity])('a limit of %d ms is refused before anything is sent', async (ms) => {
+test.each([0, -1, Number.NaN, 2 ** 31, Infinity])('rejects a timeout of %d ms before sending anything', async (ms) => {
   await using client = new MusterClient({ endpoints: ['127.0.0.1:1'] })
   await expect(client.get('/a', { timeoutMs: ms })).rejects.toThrow(RangeError)
   await expect(client.poll('/a', { waitIndex: 1, pollMs: ms })).rejects.toThrow(RangeError)
   await expect(client.watch('/a', { from: 1, pollMs: ms }).next()).rejects.toThrow(RangeError)
 })
 
-test('a request to something that is no path is refused, and no server is held to have failed', async () => {
+test('request rejects a path without a leading slash with a RangeError', async () => {
   await using client = new MusterClient({ endpoints: ['127.0.0.1:1'] })
   await expect(client.request('GET', 'version')).rejects.toThrow(RangeError)
 })

@@ -1,4 +1,4 @@
-/** Watches and views over muster's stream: what they make of servers that break off, go silent or lose their data. */
+/** Tests watches and views over muster's event stream when servers disconnect, stop responding or lose their data. */
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
 import { secureClientOf, startSecureOdd } from '../support/secure-odd-server.ts'
@@ -29,7 +29,7 @@ async function scripted(...scripts: readonly Script[]) {
   return { from, client: secureClientOf([url], { leaderLookMs: 0 }) }
 }
 
-test('a stream that breaks within a line goes on behind the last whole one', async () => {
+test('a stream that is cut mid-line resumes after the last complete line', async () => {
   const { from, client } = await scripted(
     (response) =>
       begin(response, 30).write(line(20, set('/d/a', 11)) + line(21, set('/d/b', 21)).slice(0, 30), () =>
@@ -42,7 +42,7 @@ test('a stream that breaks within a line goes on behind the last whole one', asy
   expect(from).toEqual(['11', '21'])
 })
 
-test('a stream without signs of life is begun anew, where its last line ended', async () => {
+test('a stream without heartbeats reconnects and resumes after its last line', async () => {
   const { from, client } = await scripted(
     (response) => begin(response, 500).write(line(500)),
     (response) => begin(response, 501).write(line(501, set('/d/a', 501))),
@@ -51,7 +51,7 @@ test('a stream without signs of life is begun anew, where its last line ended', 
   expect(from).toEqual(['11', '501'])
 })
 
-test('no view shows the half of a transaction that came before the stream broke', async () => {
+test('a view never shows a partial transaction when the stream ends in the middle of one', async () => {
   const { client } = await scripted(
     (response) => begin(response, 13).end(line(12, set('/d/a', 11), set('/d/host', 12, [12, 13]))),
     (response) => begin(response, 13).write(line(13, set('/d/password', 13, [12, 13]))),
@@ -65,7 +65,7 @@ test('no view shows the half of a transaction that came before the stream broke'
 test.each([
   ['another cluster answers', 70, 'other', 70],
   ['the store has lost its data', 10, 'one', 10],
-])('a watch says when %s', async (_, index, cluster, resyncAt) => {
+])('a watch yields a resync when %s', async (_, index, cluster, resyncAt) => {
   const { client } = await scripted((response) => begin(response, index, cluster).write(line(index)))
   const watch = client.watch('/d', { after: { index: 50, clusterId: 'one' } })
   expect((await watch.next()).value).toEqual({ kind: 'resync', index: resyncAt })

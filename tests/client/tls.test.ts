@@ -1,4 +1,4 @@
-/** The client over TLS: whom it trusts, and the certificate that it shows. */
+/** Tests the client over TLS: which servers it trusts and which certificate it presents. */
 import { once } from 'node:events'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -33,14 +33,14 @@ function clientOf(url: string, tls: ClientTls): MusterClient {
   return client
 }
 
-test('an authority that is named is trusted, and the client shows its own certificate', async () => {
+test('trusts the configured CA and presents its client certificate', async () => {
   const url = await startServer()
   expect((await clientOf(url, { ca: authority.cert }).get('/a')).node.value).toBe('nobody')
   const { cert, key } = authority.issue({ cn: 'importer' })
   expect((await clientOf(url, { ca: authority.cert, cert, key }).get('/a')).node.value).toBe('importer')
 })
 
-test('a server that nobody vouches for gets no request, and the error says so', async () => {
+test("fails with a definite certificate error when the server's CA is not trusted", async () => {
   const url = await startServer()
   for (const tls of [{}, { ca: new TestAuthority('another').cert }]) {
     await expect(clientOf(url, tls).set('/a', '1')).rejects.toMatchObject({

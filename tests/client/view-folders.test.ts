@@ -1,4 +1,4 @@
-/** The folders of a view hold what its nodes hold, whenever they were first asked for. */
+/** Tests that a view's folder tree matches its nodes, no matter when the folder tree is first requested. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { foldersOf, ViewTree } from '../../src/client/watch/view.ts'
@@ -11,7 +11,7 @@ function flat({ folders, values }, above: string): string[] {
   return [...files, ...[...folders].flatMap(([name, below]) => [above + name, ...flat(below, `${above}${name}/`)])]
 }
 
-test.for(['/', '/a'])('below %s', (top) => {
+test.for(['/', '/a'])('the folder tree of a view of %s matches its nodes after random changes', (top) => {
   const steps = fc.array(fc.tuple(anyCommand, fc.boolean()), { maxLength: 60, size: 'max' })
   fc.assert(
     fc.property(steps, (all) => {

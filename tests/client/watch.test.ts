@@ -1,4 +1,4 @@
-/** Watches: no event is passed over in silence, whatever happens to servers, connections and histories. */
+/** Tests that a watch never skips an event silently, whatever happens to servers, connections and event histories. */
 import type { ServerResponse } from 'node:http'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { ClientError } from '../../src/client/errors.ts'
@@ -29,7 +29,7 @@ async function take(watch: AsyncIterable<Watched>, count: number): Promise<reado
 }
 
 describe('a watch', () => {
-  test('brings what was and what comes, in order, and ends with its signal', async () => {
+  test('yields past and new events in order, and ends when its signal aborts', async () => {
     const { client } = await startRig()
     const from = (await client.set('/d/a', '1')).index
     const over = new AbortController()
@@ -43,7 +43,7 @@ describe('a watch', () => {
     expect(seen).toEqual(['set /d/a', 'set /d/b', 'delete /d/a'])
   })
 
-  test('without an index brings what happens from now on, also while its first connection breaks', async () => {
+  test('starts at the current index by default, and misses no event if its first connection drops', async () => {
     const { client, http } = await startRig()
     await client.set('/a', 'before')
     const proxy = await new TcpProxy(() => http.port).listen()
@@ -62,7 +62,7 @@ describe('a watch', () => {
     expect(await watch.next()).toEqual({ done: true, value: undefined })
   })
 
-  test('notices a server that is silently gone', async () => {
+  test('fails over from a server that stops responding', async () => {
     const { client, url, http } = await startRig()
     const proxy = await new TcpProxy(() => http.port).listen()
     onTestFinished(() => proxy.close())
@@ -76,7 +76,7 @@ describe('a watch', () => {
     await watch.return()
   })
 
-  test('that is idle moves on with the index, so that the history does not run away from it', async () => {
+  test('advances its waitIndex while idle, so that it stays within the event history', async () => {
     const asked: (string | undefined)[] = []
     const odd = await startOdd((request, response) => {
       asked.push(waitIndexOf(request.url))
@@ -88,7 +88,7 @@ describe('a watch', () => {
     expect(asked).toEqual(['7', '101', '201', '301'])
   })
 
-  test('begins its polls anew before a busy store has left it behind', async () => {
+  test('restarts its long polls early on a busy store, so that it stays within the event history', async () => {
     const odd = await startOdd((_request, response) => {
       response.writeHead(200, { 'x-etcd-index': `${odd.asked.length * 5_000}` }).flushHeaders()
     })
@@ -100,7 +100,7 @@ describe('a watch', () => {
     await next
   })
 
-  test('that a server ended without an event asks again, behind what that server had looked at', async () => {
+  test("polls again after the server's index when a poll ends without an event", async () => {
     const asked: (string | undefined)[] = []
     const odd = await startOdd((request, response) => {
       asked.push(waitIndexOf(request.url))
@@ -110,7 +110,7 @@ describe('a watch', () => {
     expect(asked).toEqual(['7', '51', '51'])
   })
 
-  test('never goes back, though it meets a member that is behind', async () => {
+  test('never lowers its waitIndex when a member is behind', async () => {
     const asked: (string | undefined)[] = []
     const odd = await startOdd((request, response) => {
       asked.push(waitIndexOf(request.url))
@@ -120,7 +120,7 @@ describe('a watch', () => {
     expect(asked).toEqual(['50', '50', '50'])
   })
 
-  test('says when the history is gone, and goes on from there', async () => {
+  test('yields a resync when the history has been compacted, then continues from the current index', async () => {
     const odd = await startOdd((request, response) => {
       if (waitIndexOf(request.url) === '1') response.writeHead(400).end(errorText(401, '[9/1]', 1008))
       else answer(response, 1008, eventText('set', '/a', `${waitIndexOf(request.url)}`, 1009))
@@ -129,7 +129,7 @@ describe('a watch', () => {
     expect(seen).toEqual(['resync 1008', 'set /a 1009'])
   })
 
-  test('does not become a tight loop when the history is lost all the time', async () => {
+  test('backs off when it repeatedly finds the history compacted', async () => {
     let index = 1_000
     const odd = await startOdd((_request, response) => {
       index += 5_000
@@ -142,7 +142,7 @@ describe('a watch', () => {
     expect(Math.min(...delays)).toBeGreaterThanOrEqual(4)
   })
 
-  test('says when another cluster answers', async () => {
+  test('yields a resync when the cluster id changes', async () => {
     const odd = await startOdd((request, response) => {
       const from = Number(waitIndexOf(request.url))
       if (from === 5) answer(response, 5, eventText('set', '/a', '1', 5), { 'x-etcd-cluster-id': 'one' })
@@ -154,7 +154,7 @@ describe('a watch', () => {
     expect(odd.asked.map(waitOnly)).toEqual(['5', '6', '3'])
   })
 
-  test('says when the store has lost its data, though its name is the same', async () => {
+  test('yields a resync when the store has lost its data but kept its cluster id', async () => {
     const odd = await startOdd((request, response) => {
       const from = waitIndexOf(request.url)
       const one = { 'x-etcd-cluster-id': 'one' }
@@ -177,7 +177,7 @@ describe('a watch', () => {
     expect(odd.asked[2]).toContain('quorum=true')
   })
 
-  test('says when another cluster answers than the one that was read', async () => {
+  test('yields a resync when the cluster id differs from the one in the "after" option', async () => {
     const odd = await startOdd((_request, response) => {
       answer(response, 70, eventText('set', '/a', '1', 70), { 'x-etcd-cluster-id': 'other' })
     })
@@ -185,7 +185,7 @@ describe('a watch', () => {
     expect(await take(watch, 2)).toEqual(['resync 70', 'set /a 70'])
   })
 
-  test('waits at a server that only lags, and loses nothing', async () => {
+  test('keeps waiting on a server that is only lagging, and loses no events', async () => {
     let polls = 0
     const left = Promise.withResolvers<void>()
     const odd = await startOdd((request, response) => {
@@ -206,7 +206,7 @@ describe('a watch', () => {
   test.each([
     ['is refused', 403],
     ['finds no majority at first', 500],
-  ])('a lagging server is not left for good when the question whether it lags %s', async (_, status) => {
+  ])('keeps using a lagging server when the quorum read that checks for lag %s', async (_, status) => {
     let [polls, questions] = [0, 0]
     const odd = await startOdd((request, response) => {
       if (waitIndexOf(request.url) === undefined) {
@@ -225,20 +225,20 @@ describe('a watch', () => {
     expect(questions).toBe(status === 500 ? 2 : 1)
   })
 
-  test('waits for an index that is still to come, where only that was asked for', async () => {
+  test('waits for a future "from" index without checking for lost history', async () => {
     const odd = await startOdd((_request, response) => answer(response, 3, eventText('set', '/a', '1', 90)))
     expect(await take(clientOf([odd.url]).watch('/a', { from: 90 }), 1)).toEqual(['set /a 90'])
     expect(odd.asked.map(waitOnly)).toEqual(['90'])
   })
 
-  test('goes on over servers that fail', async () => {
+  test('fails over when a server drops the connection', async () => {
     const odd = await startOdd((request) => request.socket.destroy())
     const { client, url } = await startRig()
     const { index } = await client.set('/a', '1')
     expect(await take(clientOf([odd.url, url]).watch('/a', { from: index }), 1)).toEqual([`set /a ${index}`])
   })
 
-  test('tells of failures that it gets over, and when a server answers again', async () => {
+  test('reports transient failures and recovery through onContact', async () => {
     const { client, http } = await startRig()
     const { index } = await client.set('/a', '1')
     const proxy = await new TcpProxy(() => http.port).listen()
@@ -260,13 +260,13 @@ describe('a watch', () => {
   test.each([
     [404, '404 page not found\n', { status: 404 }],
     [401, errorText(110), { code: 110 }],
-  ])('ends with an error that asking again will not change: %i', async (status, text, error) => {
+  ])('throws on the non-retriable status %i', async (status, text, error) => {
     const odd = await startOdd((_request, response) => response.writeHead(status).end(text))
     expect(await errorOf(clientOf([odd.url]).watch('/a', { from: 3 }).next())).toMatchObject(error)
     expect(await errorOf(clientOf([odd.url]).watch('/a').next())).toMatchObject({ status })
   })
 
-  test('asks for nothing while nobody reads, and loses nothing by it', async () => {
+  test('sends no requests while its consumer is not reading, and loses no events', async () => {
     const { client, http } = await startRig()
     const { index } = await client.set('/a', '0')
     const watch = client.watch('/a', { from: index + 1 })
@@ -284,7 +284,7 @@ describe('a watch', () => {
     expect(values).toEqual(Array.from({ length: 49 }, (_, n) => `${n + 2}`))
   })
 
-  test('tells how far it is behind', async () => {
+  test('reports its lag through the watchLag hook', async () => {
     const { client, url } = await startRig()
     const { index } = await client.set('/a', '1')
     for (let n = 0; n < 4; n += 1) await client.set('/other', '1')
@@ -295,7 +295,7 @@ describe('a watch', () => {
   })
 })
 
-describe('events that are not its own', () => {
+describe('filtering of watch events by path', () => {
   const cases: readonly (readonly [string, string, WatchOptions, boolean])[] = [
     ['/d', '/d', {}, true],
     ['/d', '/', {}, true],
@@ -312,14 +312,17 @@ describe('events that are not its own', () => {
     ['/d', '/dd', { recursive: true }, false],
     ['/d', '/d/k', {}, false],
   ]
-  test.each(cases)('on %s, one of %s with %j: %s', async (path, key, options, isOwn) => {
-    const odd = await startOdd((request, response) => {
-      const isFirst = waitIndexOf(request.url) === '5'
-      answer(response, 5, isFirst ? eventText('delete', key, '', 5) : eventText('set', path, '', 6))
-    })
-    const seen = await take(clientOf([odd.url]).watch(path, { ...options, from: 5 }), 1)
-    expect(seen[0]?.startsWith('delete')).toBe(isOwn)
-  })
+  test.each(cases)(
+    'a watch on %s, given a delete of %s and the options %j, delivers it: %s',
+    async (path, key, options, isOwn) => {
+      const odd = await startOdd((request, response) => {
+        const isFirst = waitIndexOf(request.url) === '5'
+        answer(response, 5, isFirst ? eventText('delete', key, '', 5) : eventText('set', path, '', 6))
+      })
+      const seen = await take(clientOf([odd.url]).watch(path, { ...options, from: 5 }), 1)
+      expect(seen[0]?.startsWith('delete')).toBe(isOwn)
+    },
+  )
 })
 
 function waitOnly(line: string): string | undefined {
@@ -335,7 +338,7 @@ describe('a server without a leader', () => {
     })
   }
 
-  test('is left by those who wait there, as soon as it has said so twice', async () => {
+  test('watches fail over after it reports no leader twice', async () => {
     const { client: writer, url } = await startRig()
     const { index } = await writer.set('/a', 'missed there')
     const severed = await startSevered(() => false)
@@ -356,7 +359,7 @@ describe('a server without a leader', () => {
     expect(severed.asked.filter((line) => line.endsWith('/leader'))).toHaveLength(2)
   })
 
-  test('that is the only one is waited at, and said to be behind until it has one again', async () => {
+  test('if it is the only endpoint, a watch stays and reports MUSTER_CLIENT_NO_LEADER until a leader is elected', async () => {
     let isLed = false
     const severed = await startSevered(() => isLed)
     const client = clientOf([severed.url], { leaderLookMs: 10 })
@@ -374,7 +377,7 @@ describe('a server without a leader', () => {
     await watch
   })
 
-  test('is noticed by polls that are shorter than the time between two looks', async () => {
+  test('is detected even when polls are shorter than the leader check interval', async () => {
     const { client: writer, url } = await startRig()
     const { index } = await writer.set('/a', 'missed there')
     const severed = await startSevered(() => false, index - 1)
@@ -382,7 +385,7 @@ describe('a server without a leader', () => {
     expect(await take(client.watch('/a', { from: index, pollMs: 15 }), 1)).toEqual([`set /a ${index}`])
   })
 
-  test('that has one again is said to be well at once, though no poll has ended', async () => {
+  test('is reported as recovered as soon as it has a leader, without waiting for a poll to end', async () => {
     let isLed = false
     const severed = await startSevered(() => isLed)
     const client = clientOf([severed.url], { leaderLookMs: 20 })
@@ -401,7 +404,7 @@ describe('a server without a leader', () => {
     await watch
   })
 
-  test('is not asked where nobody wants to know, nor when nobody waits', async () => {
+  test('no leader check is sent when leaderLookMs is 0 or no watch is active', async () => {
     const severed = await startSevered(() => false)
     const [never, often] = [clientOf([severed.url], { leaderLookMs: 0 }), clientOf([severed.url], { leaderLookMs: 10 })]
     const over = new AbortController()

@@ -1,7 +1,7 @@
 /**
- * Turning auth on, for clients that have no calls for it: what an operator does once.
+ * Enables authentication for clients that have no API for it, as an operator would do once.
  *
- * Owns: the user root, and that guests are left with nothing.
+ * Owns: creating the root user and revoking all guest access.
  */
 import { expect } from 'vitest'
 import type { Served } from './setups.ts'

@@ -1,7 +1,7 @@
 /**
- * A real etcd beside ours: as many members, plain or over TLS.
+ * Starts a real etcd cluster that mirrors a muster cluster: the same number of members, with or without TLS.
  *
- * Owns: its processes. Leaves to others: what is asked of both.
+ * Owns: the etcd processes. Leaves to others: the requests sent to both clusters.
  */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,7 +1,7 @@
 /**
- * Command lines for etcdctl, in the order in which they are given: keys, watches, the cluster, users and roles.
+ * Command lines for etcdctl, in the order in which they run: keys, watches, the cluster, users and roles.
  *
- * Owns: the lists. `@/key` in an argument stands for the index at which that key was changed last, on the server that is asked.
+ * Owns: the lists. In an argument, `@/key` is a placeholder for that key's last modified index on the target server.
  */
 
 /** One command line; `stdin` is what is piped into it. */

@@ -1,7 +1,8 @@
 /**
- * Runs command lines of etcdctl's with a program, and makes what two runs print comparable.
+ * Runs etcdctl command lines with a given program, and normalizes the output so that two runs can be compared.
  *
- * Owns: starting the program, the placeholders in command lines, masking what any two servers differ in. Asserts nothing.
+ * Owns: starting the program, filling in the placeholders in command lines, and masking values that differ between any two servers. Asserts
+ * nothing.
  */
 
 import { spawn } from 'node:child_process'

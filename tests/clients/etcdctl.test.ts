@@ -1,6 +1,6 @@
 /**
- * etcdctl 3.4 in its v2 form, as Debian has it (etcd-client): each command is given to a real etcd and to muster, and what it
- * prints and how it ends are compared. It is also the test of the Go client.
+ * Runs Debian's etcdctl 3.4 (etcd-client) in v2 mode against a real etcd and against muster, and compares the output and exit status of
+ * each command. This also tests the Go client.
  */
 
 import { describe, expect, test } from 'vitest'
@@ -36,8 +36,8 @@ async function compare(etcd: Server, muster: Server, commands: readonly Command[
 }
 
 // Skipped where Debian's etcd-client and etcd-server 3.4 are not installed.
-describe.skipIf(version === undefined)('etcdctl prints and ends alike on etcd and on muster', () => {
-  test.each(SETUPS)('%s', async (setup) => {
+describe.skipIf(version === undefined)('etcdctl against etcd and muster', () => {
+  test.each(SETUPS)('gives the same output and exit status on both (setup: %s)', async (setup) => {
     const ours = await startSetup(setup)
     const etcd = { urls: await startEtcdLike(ours), caFile: ours.caFile }
     const servesMs = performance.now()

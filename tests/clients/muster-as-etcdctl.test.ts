@@ -1,6 +1,6 @@
 /**
- * `muster` with etcdctl's arguments, for whoever has `alias etcdctl=muster`: each command line is given to etcdctl and to muster, each
- * with a server of its own, of the same kind: etcd 3.4, and a member of muster. What they print and how they end is compared.
+ * Tests `muster` with etcdctl's arguments, for users who set `alias etcdctl=muster`. Each command line is run with etcdctl and with muster,
+ * and the output and exit status are compared. Each program gets its own server of the same kind: either etcd 3.4 or a muster member.
  */
 
 import { describe, expect, test } from 'vitest'
@@ -30,10 +30,10 @@ const LISTS: Readonly<Record<string, readonly Command[]>> = {
 }
 
 // Skipped where Debian's etcd-client and etcd-server 3.4 are not installed.
-describe.skipIf(etcdctlVersion() === undefined)('muster prints and ends as etcdctl', () => {
+describe.skipIf(etcdctlVersion() === undefined)('the muster CLI as a replacement for etcdctl', () => {
   describe.each(sized(['muster'], ['etcd', 'muster']))('against %s', (kind) => {
     test.each(Object.keys(LISTS))(
-      '%s',
+      'matches etcdctl\'s output and exit status for the command list "%s"',
       async (list) => {
         await compare(await startOne(kind), await startOne(kind), LISTS[list] ?? [])
       },
@@ -42,7 +42,7 @@ describe.skipIf(etcdctlVersion() === undefined)('muster prints and ends as etcdc
   })
 
   test(
-    'whatever is said in whichever form, and what is wrong with it',
+    'matches etcdctl for flag syntax, output formats and usage errors',
     async () => {
       await compare(await startOne('etcd'), await startOne('etcd'), WORD_COMMANDS)
     },
@@ -50,7 +50,7 @@ describe.skipIf(etcdctlVersion() === undefined)('muster prints and ends as etcdc
   )
 
   test(
-    'against three members, which are added and removed',
+    'matches etcdctl for watch, cluster and member commands on a three-member cluster',
     async () => {
       // Members take no other until they have been connected for some seconds, which the first lists last.
       const commands = [...WATCH_COMMANDS, ...CLUSTER_COMMANDS, ...MEMBER_COMMANDS]
@@ -59,7 +59,7 @@ describe.skipIf(etcdctlVersion() === undefined)('muster prints and ends as etcdc
     LIST_MS_MAX,
   )
 
-  test('over TLS, the CA being named by a variable', async () => {
+  test('matches etcdctl over TLS, with the CA set by an environment variable', async () => {
     await compare(await startSetup('tls'), await startSetup('tls'), CLUSTER_COMMANDS)
   })
 })

@@ -1,8 +1,8 @@
 /**
- * node-etcd, as npm has it: the checks of `node_etcd.ts` in every setup.
+ * Runs the checks in `node_etcd.ts` with the node-etcd package from npm, in every setup.
  *
- * It is fetched into a folder of this test's own and is no dependency of ours: what it is built on (`request`) is no longer
- * maintained. Its native part comes ready made in the package, so nothing is built.
+ * The package is installed into a private directory instead of being a project dependency, because it depends on the unmaintained `request`
+ * package. Its native addon ships prebuilt, so nothing is compiled.
  */
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -32,7 +32,7 @@ beforeAll(async () => {
 
 afterAll(() => rm(folder, { recursive: true, force: true, maxRetries: 3 }))
 
-test.each(SETUPS)('keys, watches, watchers and fail-over: %s', async (setup) => {
+test.each(SETUPS)('node-etcd passes its key, watch and failover checks (setup: %s)', async (setup) => {
   const served = await startSetup(setup)
   if (setup === 'auth') await enableAuth(served)
   const options = [

@@ -1,8 +1,8 @@
 /**
- * What node-etcd does all day, against the members whose URLs are given.
+ * Exercises node-etcd's common operations against the members at the given URLs.
  *
- * Owns: its checks, one line of output each, and the status: 0 when all hold. Loads the library from the folder that the test
- * installed it into.
+ * Owns: the checks, one line of output per check, and the exit status, which is 0 if all pass. Loads the library from the directory where
+ * the test installed it.
  *
  * node_etcd.ts FOLDER [--ca FILE] [--auth USER:PASSWORD] URL...
  */

@@ -1,4 +1,4 @@
-/** docs/patroni.md is true: Patroni runs with the login that the page makes, and what it says of a muster that is gone holds. */
+/** Verifies docs/patroni.md: Patroni runs with the login that the page creates, and behaves as documented when muster is unavailable. */
 import { readFileSync } from 'node:fs'
 import { chmod, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -15,7 +15,7 @@ const PAGE = 'docs/patroni.md'
 const MS_MAX = 60_000
 
 test.skipIf(patroniVersion() === undefined)(
-  'the commands of the page, in order (skipped where patroni or postgresql is not installed, and for other users than root)',
+  'Patroni works when set up as in docs/patroni.md (requires patroni, postgresql and root)',
   async () => {
     const blocks = commandBlocks(PAGE).map(({ commands }) => commands)
     expect(blocks, 'run the new block here').toHaveLength(2)

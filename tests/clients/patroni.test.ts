@@ -1,6 +1,6 @@
 /**
- * Patroni with its `etcd:` section, as Debian has it, and two PostgreSQL servers: a primary is chosen, and another one when it is
- * killed; and it is left in peace when a member of muster is.
+ * Runs Debian's Patroni with its `etcd:` section and two PostgreSQL servers. Patroni must elect a primary, fail over when the primary is
+ * killed, and keep the primary when a muster member is killed.
  */
 import { chmod, rm } from 'node:fs/promises'
 import { setTimeout as wait } from 'node:timers/promises'
@@ -75,7 +75,7 @@ async function untilSeen(node: PatroniNode, rows: string): Promise<void> {
 
 // Skipped where patroni or postgresql is not installed, and for users other than root, who cannot become postgres.
 describe.skipIf(version === undefined)('Patroni', () => {
-  test.each(SETUPS)('elects a primary, keeps it, and elects another one when that is killed: %s', async (setup) => {
+  test.each(SETUPS)('elects a primary, keeps it, and fails over when it is killed (setup: %s)', async (setup) => {
     const served = await startSetup(setup)
     if (setup === 'auth') await enableAuth(served)
     const nodes = await startNodes(setup, served)

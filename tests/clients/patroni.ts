@@ -1,7 +1,7 @@
 /**
- * Patroni and the PostgreSQL server that it looks after, as processes of the user postgres.
+ * Runs Patroni and the PostgreSQL server that it manages, as processes of the postgres user.
  *
- * Owns: one node, its settings, its end. Leaves to others: what is expected of it (`patroni.test.ts`).
+ * Owns: one node, its configuration and its shutdown. Leaves to others: the assertions (`patroni.test.ts`).
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
 /**
- * Programs that a test needs and a machine may lack.
+ * Helpers for external programs that a test needs but that may not be installed.
  */
 import { spawnSync } from 'node:child_process'
 

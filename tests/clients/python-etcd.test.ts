@@ -1,5 +1,5 @@
 /**
- * python-etcd, as Debian has it (python3-etcd): the checks of `python_etcd.py` in every setup, and the tests that it comes with.
+ * Tests Debian's python-etcd (python3-etcd). Runs the checks in `python_etcd.py` in every setup, and the library's own test suite.
  */
 
 import { chmod, writeFile } from 'node:fs/promises'
@@ -24,18 +24,21 @@ const mayBeAlone = outputOf(ALONE[0] ?? '', [...ALONE.slice(1), 'true']) !== und
 
 // Skipped where Debian's python3-etcd is not installed.
 describe.skipIf(version === undefined)('python-etcd', () => {
-  test.each(SETUPS)('keys, watches, locks, election and all else: %s', async (setup) => {
-    const { urls, caFile } = await startSetup(setup)
-    const options = [...(caFile === undefined ? [] : ['--ca', caFile]), ...(setup === 'auth' ? ['--auth'] : [])]
-    const python = startChild(PYTHON, ['-W', 'ignore', SCRIPT, ...options, ...urls])
-    const { code } = await python.exited
-    expect(code, python.stdout + python.stderr).toBe(0)
-    expect(python.stdout.match(/^ok /gm)?.length).toBe(setup === 'auth' ? 10 : 9)
-    noteWhenPassed({ client: 'python-etcd', version: version ?? '', setup })
-  })
+  test.each(SETUPS)(
+    'passes its checks of keys, watches, locks, elections and other calls (setup: %s)',
+    async (setup) => {
+      const { urls, caFile } = await startSetup(setup)
+      const options = [...(caFile === undefined ? [] : ['--ca', caFile]), ...(setup === 'auth' ? ['--auth'] : [])]
+      const python = startChild(PYTHON, ['-W', 'ignore', SCRIPT, ...options, ...urls])
+      const { code } = await python.exited
+      expect(code, python.stdout + python.stderr).toBe(0)
+      expect(python.stdout.match(/^ok /gm)?.length).toBe(setup === 'auth' ? 10 : 9)
+      noteWhenPassed({ client: 'python-etcd', version: version ?? '', setup })
+    },
+  )
 
   // Skipped as well for users who may not make networks.
-  test.skipIf(!mayBeAlone)('the tests that it comes with', async () => {
+  test.skipIf(!mayBeAlone)('passes its own integration test suite against musterd', async () => {
     const folder = await scratchDir()
     const etcd = join(folder, 'etcd')
     await writeFile(etcd, `#!/bin/sh\nexec ${quoted(NODE, MUSTERD)} "$@"\n`)

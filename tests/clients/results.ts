@@ -1,8 +1,8 @@
 /**
- * What came of each client in each setup, for the matrix in COMPATIBILITY.md.
+ * Records the result of each client in each setup, for the matrix in COMPATIBILITY.md.
  *
- * Owns: the names, and writing one file per passed test into the folder that `CLIENT_RESULTS` names. A test that failed, or did not
- * run, leaves nothing.
+ * Owns: the client and setup names, and writing one file per passed test to the directory in `CLIENT_RESULTS`. A failed or skipped test
+ * writes no file.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

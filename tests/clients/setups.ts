@@ -1,7 +1,8 @@
 /**
- * Where real clients are tried: musterd as processes, one member or three, plain and over TLS, and with auth on.
+ * The setups that real clients are tested against: musterd processes with one or three members, with or without TLS, and with
+ * authentication enabled.
  *
- * Owns: the setups and their life. Leaves to others: the clients (`*.test.ts`), what came of it (`results.ts`).
+ * Owns: the setups and their lifecycle. Leaves to others: the clients (`*.test.ts`) and the results (`results.ts`).
  */
 
 import { execFileSync } from 'node:child_process'

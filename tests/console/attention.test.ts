@@ -1,4 +1,7 @@
-/** What needs attention on a cluster from `muster init`, with real agents: in `muster status`, in the console, and after the steps are taken. */
+/**
+ * Tests the attention list of a cluster from `muster init` with real agents: in `muster status`, in the console, and after the suggested
+ * steps have been run.
+ */
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
@@ -10,7 +13,7 @@ import { QUICKLY, WITNESS } from '../support/run-rig.ts'
 const FOLDER = process.env['PICTURES_DIR']
 const SLOWLY = { interval: 500, timeout: 30_000 }
 
-test('a crash, a stopped rollout and a token near its end are listed, and their steps work', {
+test('lists a crashed service, a stopped rollout and an expiring token, and the suggested commands fix them', {
   timeout: 180_000,
 }, async () => {
   const { run, start, startMembers, connect, read, seats } = await initCluster(['a'])

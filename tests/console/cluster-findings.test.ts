@@ -1,4 +1,6 @@
-/** What is wrong with a cluster is said in sentences that tell what to do, and nothing is said of one that is well. */
+/**
+ * Tests the health findings of the Cluster page. Each problem is reported with advice on what to do, and a healthy cluster has no findings.
+ */
 import { expect, test } from 'vitest'
 import type { ClusterMember, ClusterOverview } from '../../console/api/cluster.ts'
 import { startCommand } from '../../console/pages/cluster/command.ts'
@@ -28,12 +30,12 @@ function said(members: readonly ClusterMember[], changes?: Partial<ClusterOvervi
   return findProblems(report(members, changes)).map(({ kind, text }) => `${kind}: ${text}`)
 }
 
-test('of a cluster that is well nothing is said', () => {
+test('reports no findings for a healthy cluster', () => {
   expect(said([member('a')])).toEqual([])
   expect(said([member('a'), member('b'), member('c', { behind: 300 })])).toEqual([])
 })
 
-test('the loss of a member, and that no other may follow', () => {
+test('reports an unreachable member, and warns that one more failure will stop writes', () => {
   expect(said([member('a'), member('b'), member('c', SILENT)])).toEqual([
     'bad: c is unreachable (nobody listens there). Restart it, or remove it if it is gone for good.',
     'look: One more failure will stop writes: 2 of 3 voting members can be reached, and 2 are needed. Restart or replace c.',
@@ -43,7 +45,7 @@ test('the loss of a member, and that no other may follow', () => {
   ])
 })
 
-test('no leader: for want of a majority, during an election, and for one that is cut off', () => {
+test('explains a missing leader as a lost majority, a running election or a partitioned member', () => {
   const alone = said([member('a'), member('b', SILENT), member('c', SILENT)], { leader: null })
   expect(alone[0]).toBe(
     'bad: The majority is lost, so writes fail: 1 of 3 voting members can be reached, and 2 are needed. Start b and c.',
@@ -62,12 +64,12 @@ test.each<[string, Partial<ClusterMember>]>([
   ['look: d is about 6,000 entries behind the leader.', { behind: 6123 }],
   ['look: d is catching up.', { isLearner: true, behind: 6000 }],
   ['look: Members have different versions: a, b and c run 1.3.0 and d runs 2.0.0.', { version: '2.0.0' }],
-])('%s', (text, changes) => {
+])('reports the finding "%s" exactly once', (text, changes) => {
   const lines = said([member('a'), member('b'), member('c'), member('d', changes)])
   expect(lines.filter((line) => line.startsWith(text))).toHaveLength(1)
 })
 
-test('the command line for a new member names everybody, and keeps a shell from reading names', () => {
+test('the start command for a new member lists all members and shell-quotes their names', () => {
   const added = { id: 'new', name: '', peerURLs: ['http://10.0.0.4:2380'], clientURLs: [] }
   const cluster = report([member('a'), member('b c'), member('', { ...added, answers: 'silent' })], {
     heartbeatMs: 300,

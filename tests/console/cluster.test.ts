@@ -1,4 +1,4 @@
-/** The first page with three true members: what happens to them is seen while one looks, and leadership moves by a click. */
+/** Tests the Cluster page against real members: live updates of their state, leadership transfer, and membership changes. */
 import type { Locator, Page } from 'playwright-core'
 import { expect, onTestFinished, test } from 'vitest'
 import { goTo, openConsole } from '../support/browser.ts'
@@ -26,7 +26,7 @@ async function work({ client, urls }: Cluster): Promise<void> {
   )
 }
 
-test('a leader that dies while one looks is told of, and so is the next one', async () => {
+test('shows the leader as unreachable when it is killed, then shows the new leader without a reload', async () => {
   const cluster = await startCluster()
   const leader = await cluster.leader()
   const [follower] = await cluster.followers()
@@ -51,7 +51,7 @@ test('a leader that dies while one looks is told of, and so is the next one', as
   await page.getByRole('alert').first().waitFor({ state: 'detached' })
 })
 
-test('leadership is handed over by a click, after a question', async () => {
+test('transfers leadership after the user confirms the dialog', async () => {
   const cluster = await startCluster()
   const leader = await cluster.leader()
   const [follower] = await cluster.followers()
@@ -77,14 +77,14 @@ test('leadership is handed over by a click, after a question', async () => {
   expect(await link.getAttribute('href')).toBe(`${leader.url}/muster/console/`)
 })
 
-test('where the console is read-only no change is offered', async () => {
+test('a read-only console shows no buttons on the Cluster page', async () => {
   const cluster = await startCluster({ args: ['--console=read-only'] })
   const page = await openConsole(cluster.urls[0] ?? '')
   await rowOf(page, 'leader').waitFor()
   expect(await page.getByRole('main').getByRole('button').count()).toBe(0)
 })
 
-test('the last hour shows what was done, in charts and as a table', async () => {
+test('shows the metrics of the last hour as charts and as a table', async () => {
   const cluster = await startCluster()
   const page = await openConsole(cluster.urls[0] ?? '')
   await page.getByText('Show these metrics as a table').click()
@@ -97,7 +97,7 @@ test('the last hour shows what was done, in charts and as a table', async () => 
   expect(await page.locator('.plot canvas').count()).toBe(12)
 })
 
-test('a member is added with the command line that starts it, and removed again', async () => {
+test('adds a member, shows the command that starts it, and removes the member again', async () => {
   const cluster = await startCluster({ members: 1 })
   // Somebody has to be there whom the member may call; a member it is not.
   const peerUrl = await serverThat((_request, response) => response.writeHead(404).end())
@@ -121,7 +121,7 @@ test('a member is added with the command line that starts it, and removed again'
   await rowOf(page, 'not started').waitFor({ state: 'detached' })
 })
 
-test('a tab in the background asks nothing, and is current as soon as it is looked at again', async () => {
+test('a background tab stops polling, and polls immediately when it becomes visible again', async () => {
   const cluster = await startCluster({ members: 1 })
   const page = await openConsole(cluster.urls[0] ?? '')
   let asked = 0
@@ -154,7 +154,7 @@ test('a tab in the background asks nothing, and is current as soon as it is look
   await eventually('a question at once', () => asked === 1)
 })
 
-test('an etcd, which knows nothing of this, shows what it tells', async () => {
+test('falls back to the etcd member view when the server lacks the muster cluster API', async () => {
   const cluster = await startCluster({ members: 1 })
   const [url = ''] = cluster.urls
   const page = await openConsole(url, '#/live')
@@ -165,7 +165,7 @@ test('an etcd, which knows nothing of this, shows what it tells', async () => {
   await rowOf(page, url).getByText('leader').waitFor()
 })
 
-test('a mass expiry and the busiest clients are shown', async () => {
+test('shows the mass expiry alert, the unconfirmed instances and the busiest clients', async () => {
   const { client, urls } = await startCluster({ members: 1, args: ['--hold-mass-expiry'] })
   const value = JSON.stringify({ host: 'h', port: 80, ttl: 600, since: '2026-01-01T00:00:00Z' })
   for (const id of 'abc') await client.put(urls[0], `/services/web/${id}`, { value, ttl: '200' })

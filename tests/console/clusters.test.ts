@@ -1,4 +1,7 @@
-/** The console on its own: several clusters side by side, a real etcd, and a frame that stands when a page falls. */
+/**
+ * Tests the standalone console with several clusters and with a real etcd. Also tests that the rest of the console keeps working when one
+ * page throws.
+ */
 import { expect, test } from 'vitest'
 import { etcdctlVersion, startEtcdLike } from '../clients/etcd-servers.ts'
 import { goTo, openConsole } from '../support/browser.ts'
@@ -15,7 +18,7 @@ async function serveConsole(...words: readonly string[]): Promise<string> {
   return url
 }
 
-test('each of two clusters has its own login, and the address says which is shown', async () => {
+test('keeps a separate login for each cluster, and puts the selected cluster in the URL', async () => {
   const one = await startWithUsers('first', 'a')
   const two = await startWithUsers('second', 'a')
   const url = await serveConsole('--cluster', `one=${one.url}`, '--cluster', `two & more=${two.url}`)
@@ -46,36 +49,44 @@ test('each of two clusters has its own login, and the address says which is show
   await page.getByRole('button', { name: 'root · log out' }).waitFor()
 })
 
-test.skipIf(etcdctlVersion() === undefined)('an etcd gets a console with users and events', async () => {
-  const [etcd = ''] = await startEtcdLike({ urls: [''], caFile: undefined, certificate: undefined, cluster: undefined })
-  const url = await serveConsole('--listen', ':0', '--endpoints', etcd)
-  const page = await openConsole(url, '#/live')
-  await page.getByRole('heading', { name: 'Live' }).waitFor()
-  // A change from before the watch began is not shown.
-  const seen = page.getByText('/seen/as-it-happens')
-  for (let n = 0; (await seen.count()) === 0; n += 1)
-    await ask(etcd, 'PUT', '/v2/keys/seen/as-it-happens', '', { value: `${n}` })
+test.skipIf(etcdctlVersion() === undefined)(
+  'shows live events and manages authentication when connected to a real etcd',
+  async () => {
+    const [etcd = ''] = await startEtcdLike({
+      urls: [''],
+      caFile: undefined,
+      certificate: undefined,
+      cluster: undefined,
+    })
+    const url = await serveConsole('--listen', ':0', '--endpoints', etcd)
+    const page = await openConsole(url, '#/live')
+    await page.getByRole('heading', { name: 'Live' }).waitFor()
+    // A change from before the watch began is not shown.
+    const seen = page.getByText('/seen/as-it-happens')
+    for (let n = 0; (await seen.count()) === 0; n += 1)
+      await ask(etcd, 'PUT', '/v2/keys/seen/as-it-happens', '', { value: `${n}` })
 
-  await goTo(page, 'Users')
-  await page.getByRole('button', { name: 'Enable' }).click()
-  const dialog = page.getByRole('dialog')
-  await dialog.locator('input[name=password]').fill('r')
-  await dialog.locator('input[name=again]').fill('r')
-  await dialog.getByLabel('do nothing').check()
-  await dialog.getByRole('button', { name: 'Enable' }).click()
-  await page.getByText('Authentication is enabled').waitFor()
-  expect((await ask(etcd, 'GET', '/v2/keys/')).status).toBe(401)
-  await page.getByRole('button', { name: 'root · log out' }).click()
-  await dialog.getByLabel('User', { exact: true }).fill('root')
-  await dialog.getByLabel('Password', { exact: true }).fill('wrong')
-  await dialog.getByRole('button', { name: 'Log in' }).click()
-  await dialog.getByText('The user or the password is wrong.').waitFor()
-  await dialog.getByLabel('Password', { exact: true }).fill('r')
-  await dialog.getByRole('button', { name: 'Log in' }).click()
-  await page.getByRole('button', { name: 'Edit the user root' }).waitFor()
-})
+    await goTo(page, 'Users')
+    await page.getByRole('button', { name: 'Enable' }).click()
+    const dialog = page.getByRole('dialog')
+    await dialog.locator('input[name=password]').fill('r')
+    await dialog.locator('input[name=again]').fill('r')
+    await dialog.getByLabel('do nothing').check()
+    await dialog.getByRole('button', { name: 'Enable' }).click()
+    await page.getByText('Authentication is enabled').waitFor()
+    expect((await ask(etcd, 'GET', '/v2/keys/')).status).toBe(401)
+    await page.getByRole('button', { name: 'root · log out' }).click()
+    await dialog.getByLabel('User', { exact: true }).fill('root')
+    await dialog.getByLabel('Password', { exact: true }).fill('wrong')
+    await dialog.getByRole('button', { name: 'Log in' }).click()
+    await dialog.getByText('The user or the password is wrong.').waitFor()
+    await dialog.getByLabel('Password', { exact: true }).fill('r')
+    await dialog.getByRole('button', { name: 'Log in' }).click()
+    await page.getByRole('button', { name: 'Edit the user root' }).waitFor()
+  },
+)
 
-test('a page that fails says so, and the others go on', async () => {
+test('shows an error when a page fails to render, and the other pages keep working', async () => {
   const { urls } = await startCluster({ members: 1 })
   const page = await openConsole(urls[0] ?? '')
   await page.route('**/v2/auth/roles', (route) => route.fulfill({ json: { roles: [{ role: 'no rights at all' }] } }))

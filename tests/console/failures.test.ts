@@ -1,4 +1,7 @@
-/** When the cluster fails: every page says that it may be out of date, and every write says whether it may have been applied. */
+/**
+ * Tests the console when the cluster fails. Every page warns that it may be out of date, and every failed write reports whether it may have
+ * been applied.
+ */
 import type { Page, Route } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { goTo, openConsole } from '../support/browser.ts'
@@ -11,7 +14,7 @@ function press(page: Page, name: string): Promise<void> {
   return page.getByRole('button', { name, exact: true }).last().click()
 }
 
-test('with the majority lost every page warns and a save has an unknown outcome, until it is back', async () => {
+test('while quorum is lost, every page warns that it is stale and a save reports an unknown outcome', async () => {
   const cluster = await startCluster()
   const leader = await cluster.leader()
   await cluster.client.put(leader.url, '/services/web/one', { value: '10.0.0.1:80' })
@@ -39,7 +42,7 @@ test('with the majority lost every page warns and a save has an unknown outcome,
   expect(await page.getByText('out of date').count()).toBe(0)
 })
 
-test('every write says whether it may have been applied', async () => {
+test('every failed write reports whether it may have been applied', async () => {
   const { client, urls } = await startCluster({ members: 1 })
   const [url = ''] = urls
   await client.put(url, '/dir/key', { value: 'old' })

@@ -1,5 +1,5 @@
 /**
- * What somebody new sees: `npm start`, a browser, and in it the cluster, a key that changes and a service that dies.
+ * Tests the first steps of a new user: run `npm start`, open a browser, and see the cluster, a key change and a service instance expire.
  */
 
 import { test } from 'vitest'
@@ -8,7 +8,7 @@ import { KeysClient } from '../support/keys-client.ts'
 import { memberArgs, planMembers } from '../support/member-process.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
-test('after npm start one sees the cluster, a key that changes, and a service that dies', async () => {
+test('after npm start, the console shows the cluster, a key update and an expiring service instance', async () => {
   const [spec] = await planMembers(['default'], await scratchDir())
   const started = startChild('npm', ['start', '--', ...memberArgs(spec)], { group: true })
   await started.untilOutput(/^musterd is ready: /m)

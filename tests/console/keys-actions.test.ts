@@ -1,4 +1,4 @@
-/** What can be done with keys on their page: make, move, delete, search, look back, take out and bring in. */
+/** Tests the actions of the Keys page: create, move, delete, search, history, export and import. */
 import { text } from 'node:stream/consumers'
 import type { Locator, Page, Route } from 'playwright-core'
 import { expect, test } from 'vitest'
@@ -38,7 +38,7 @@ function press(place: Page | Locator, name: string): Promise<void> {
   return place.getByRole('button', { name, exact: true }).click()
 }
 
-test('a key and a directory are made, and never in the place of another', async () => {
+test('creates a key and a directory, and never overwrites an existing key', async () => {
   await put('/make/taken', 'old')
   const page = await openKey('/make')
   const dialog = page.getByRole('dialog')
@@ -64,7 +64,7 @@ test('a key and a directory are made, and never in the place of another', async 
   expect(await storedBelow('/make')).toEqual({ taken: 'old', 'a b/100%': 'new' })
 })
 
-test('a key moves with its value', async () => {
+test('moves a key with its value, and rejects a destination that exists', async () => {
   await put('/move-key/from', 'value')
   await put('/move-key/taken', 'other')
   const page = await openKey('/move-key/from')
@@ -79,7 +79,7 @@ test('a key moves with its value', async () => {
   expect(await storedBelow('/move-key')).toEqual({ taken: 'other', 'deep/to': 'value' })
 })
 
-test('a directory moves in one transaction, with what changed meanwhile', async () => {
+test('moves a directory in one transaction, including a concurrent write to it', async () => {
   for (const name of ['a', 'b', '_hidden/d']) await put(`/at-once/from/${name}`, name)
   const page = await openKey('/at-once/from')
   const meanwhile = async (route: Route): Promise<void> => {
@@ -97,7 +97,7 @@ test('a directory moves in one transaction, with what changed meanwhile', async 
   expect(await history.text()).toContain('"note":"move /at-once/from to /at-once/to"')
 })
 
-test('without transactions a directory moves in steps, and what changes meanwhile stays where it was too', async () => {
+test('without the transaction API, moves a directory key by key and keeps a concurrently changed source key', async () => {
   for (const name of ['a', 'b', 'deep/c', 'deep/_hidden/d']) await put(`/move/from/${name}`, name)
   const page = await openKey('/move/from')
   await page.route(/\/v1\/txn/, (route) => route.fulfill({ status: 404, body: '404 page not found\n' }))
@@ -118,7 +118,7 @@ test('without transactions a directory moves in steps, and what changes meanwhil
   expect(await storedBelow('/move/to/deep/_hidden')).toEqual({ d: 'deep/_hidden/d' })
 })
 
-test('a key that changed after it was looked at is not deleted', async () => {
+test('does not delete a key that changed after the page loaded it', async () => {
   await put('/remove-key', 'old')
   const page = await openKey('/remove-key')
   await page.getByRole('textbox', { name: 'Value' }).getByText('old').waitFor()
@@ -139,7 +139,7 @@ test('a key that changed after it was looked at is not deleted', async () => {
   await page.getByRole('treeitem', { name: 'remove-key' }).waitFor({ state: 'detached' })
 })
 
-test('a directory is deleted after its name was typed, and says how much goes', async () => {
+test('deleting a directory shows the key count and requires typing the directory name', async () => {
   const all = ' all  of it '
   for (const name of ['a', 'deep/b', '_hidden/c']) await put(`/remove/${all}/${name}`, name)
   const page = await openKey(`/remove/${all}`)
@@ -158,7 +158,7 @@ test('a directory is deleted after its name was typed, and says how much goes', 
   expect(await storedBelow('/remove')).toEqual({})
 })
 
-test('keys are found by path and by value, below the open directory', async () => {
+test('searches keys by path and by value below the open directory', async () => {
   for (const [name, value] of [
     ['here/web/port', '8080'],
     ['here/mail', 'smtp on PORT 25'],
@@ -184,7 +184,7 @@ test('keys are found by path and by value, below the open directory', async () =
   await page.getByRole('textbox', { name: 'Value' }).getByText('1').waitFor()
 })
 
-test('the changes of a key lead back to an earlier value', async () => {
+test('restores an earlier value from the history of a key', async () => {
   await put('/past/key', 'the quick fox')
   await put('/past/key', 'the slow fox')
   const page = await openKey('/past/key')
@@ -203,7 +203,7 @@ test('the changes of a key lead back to an earlier value', async () => {
   expect(await storedBelow('/past')).toEqual({ key: 'the quick fox' })
 })
 
-test('a transaction shows its author and note, and is taken back whole unless somebody has changed it', async () => {
+test('shows the author and note of a transaction, and reverts it unless one of its keys has changed since', async () => {
   await put('/undo/size', '50')
   await put('/undo/host', 'db1')
   const changes = [
@@ -232,7 +232,7 @@ test('a transaction shows its author and note, and is taken back whole unless so
   expect(await storedBelow('/undo')).toEqual({ size: '50', host: 'db1' })
 })
 
-test('a deleted key comes back from the changes of its directory', async () => {
+test('restores a deleted key from the history of its directory', async () => {
   await put('/lost/dir/key', 'precious')
   await put('/lost/dir/other', 'also')
   const { client, urls } = cluster()
@@ -258,7 +258,7 @@ test('a deleted key comes back from the changes of its directory', async () => {
   expect(await storedBelow('/lost/dir')).toEqual({ key: 'precious', other: 'also' })
 })
 
-test('a directory becomes a file, and a file becomes keys', async () => {
+test('exports a directory to a JSON file and imports the file as keys', async () => {
   const values = { a: 'one', 'deep/constructor': 'two', 'with "quotes"': 'line\nline' }
   for (const [name, value] of Object.entries(values)) await put(`/out/${name}`, value)
   const page = await openKey('/out')
@@ -290,7 +290,7 @@ test('a directory becomes a file, and a file becomes keys', async () => {
   await page.getByText('The value of “a” in the file must be a string.').waitFor()
 })
 
-test('hidden keys are shown on request, and followed when they are open', async () => {
+test('shows hidden keys when enabled, and updates an open hidden key live', async () => {
   await put('/veiled/_hidden/key', 'old')
   const page = await openKey('/veiled')
   await page.getByText('0 entries').waitFor()
@@ -302,7 +302,7 @@ test('hidden keys are shown on request, and followed when they are open', async 
   await page.getByRole('textbox', { name: 'Value' }).getByText('new').waitFor()
 })
 
-test('a path and a line for curl are copied', async () => {
+test('copies the key path and a curl command to the clipboard', async () => {
   await put("/copy/it's", 'x')
   const page = await openKey("/copy/it's")
   await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])

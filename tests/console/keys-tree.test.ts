@@ -1,4 +1,4 @@
-/** The tree of the page Keys: by mouse and keyboard, with very many keys, and with changes that others make. */
+/** Tests the tree of the Keys page: mouse and keyboard navigation, very large directories, and changes by other clients. */
 
 import type { Locator, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
@@ -26,7 +26,7 @@ function item(page: Page, name: string): Locator {
   return page.getByRole('treeitem').filter({ has: page.getByText(name, { exact: true }) })
 }
 
-test('a store without keys says what to do, and shows the first key at once', async () => {
+test('shows a hint for an empty store, and shows the first key as soon as it is written', async () => {
   const { urls, client } = await startCluster({ members: 1 })
   const [url = ''] = urls
   const page = await openConsole(url, '#/keys')
@@ -36,7 +36,7 @@ test('a store without keys says what to do, and shows the first key at once', as
   await page.getByText('There are no keys yet.').waitFor({ state: 'detached' })
 })
 
-test('directories open by mouse, the address follows, and Back leads back', async () => {
+test('clicking opens a directory and updates the URL, and Back returns to the previous one', async () => {
   await put('/mouse/inner/key', 'found it')
   const page = await openKeys()
   await item(page, 'mouse').getByRole('link').click()
@@ -50,7 +50,7 @@ test('directories open by mouse, the address follows, and Back leads back', asyn
   expect(await item(page, 'inner').getAttribute('aria-selected')).toBe('true')
 })
 
-test('a directory shows its keys with their values, cut where they are long, and follows them', async () => {
+test('a directory lists its keys and values, truncates long values, and updates live', async () => {
   await put('/table/host', 'db1')
   await put('/table/long', 'x'.repeat(100_000))
   await put('/table/none', '')
@@ -69,7 +69,7 @@ test('a directory shows its keys with their values, cut where they are long, and
   await page.getByRole('textbox', { name: 'Value' }).getByText('db2').waitFor()
 })
 
-test('an address opens the directories on the way to its key', async () => {
+test('opening the URL of a key expands its parent directories', async () => {
   await put('/linked/a/b', 'by address')
   const page = await openKeys('/linked/a/b')
   await page.getByText('by address').waitFor()
@@ -77,7 +77,7 @@ test('an address opens the directories on the way to its key', async () => {
   expect(await item(page, 'linked').getAttribute('aria-expanded')).toBe('true')
 })
 
-test('the tree works with the keyboard', async () => {
+test('the tree supports keyboard navigation', async () => {
   for (const name of ['one', 'three', 'two']) await put(`/keyboard/${name}`, `number ${name}`)
   const page = await openKeys('/keyboard')
   await item(page, 'two').waitFor()
@@ -107,7 +107,7 @@ test('the tree works with the keyboard', async () => {
   expect(page.url()).toMatch(/#\/keys\/keyboard\/one$/)
 })
 
-test('what others write, delete and let expire is seen at once', async () => {
+test('shows writes and deletes by other clients, and expirations, without a reload', async () => {
   const { client, urls } = cluster()
   const [url = ''] = urls
   await put('/live/first', 'old')
@@ -124,7 +124,7 @@ test('what others write, delete and let expire is seen at once', async () => {
   await item(page, 'first').waitFor({ state: 'detached' })
 })
 
-test('a tab that nobody sees holds no connection, and catches up when it is looked at', async () => {
+test('a hidden tab closes its event stream, and catches up when it becomes visible', async () => {
   await put('/unseen/first', '1')
   const page = await openKeys('/unseen')
   await item(page, 'first').waitFor()
@@ -140,7 +140,7 @@ test('a tab that nobody sees holds no connection, and catches up when it is look
   await item(page, 'second').waitFor()
 })
 
-test('after more changes than the server remembers the tree is right again', async () => {
+test('the tree resynchronizes after missing more changes than the event history holds', async () => {
   await put('/gap/old', '1')
   const page = await openKeys('/gap')
   await item(page, 'old').waitFor()
@@ -160,7 +160,7 @@ test('after more changes than the server remembers the tree is right again', asy
   await item(page, 'newer').waitFor()
 })
 
-test('100,000 children of one directory open, scroll and change', async () => {
+test('opens, scrolls and updates a directory with 100,000 children', async () => {
   const [url = ''] = cluster().urls
   await using writer = new MusterClient({ endpoints: [url], timeoutMs: 60_000 })
   for (let from = 0; from < 100_000; from += 10_000) {

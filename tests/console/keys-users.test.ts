@@ -1,4 +1,4 @@
-/** The page Keys for those who may not do everything: users with a part of the tree, and consoles that only show. */
+/** Tests the Keys page with limited permissions: users with access to part of the tree, and read-only consoles. */
 
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
@@ -36,7 +36,7 @@ async function openAs(login: string, url: string, hash: string): Promise<Page> {
   return page
 }
 
-test('a user sees the part that is his, and is told kindly about the rest', async () => {
+test('a user can browse and edit permitted paths, and sees "Permission denied" for other paths', async () => {
   const url = await startWithUsers()
   const page = await openAs('al:a', url, '#/keys')
   const readable = page.getByRole('navigation', { name: 'Paths that you may read' })
@@ -66,7 +66,7 @@ test('a user sees the part that is his, and is told kindly about the rest', asyn
   await ofRoot.getByRole('textbox', { name: 'Value' }).getByText('s').waitFor()
 })
 
-test('a console that only shows offers no change', async () => {
+test('a read-only console shows no buttons that change keys', async () => {
   const { urls, client } = await startCluster({ members: 1, args: ['--console=read-only'] })
   const [url = ''] = urls
   await client.put(url, '/dir/key', { value: 'one' })
@@ -84,7 +84,7 @@ test('a console that only shows offers no change', async () => {
   expect(await buttons()).toEqual(['Export', 'Copy path', 'Copy as curl', 'Directory', 'Changes'])
 })
 
-test('a user who cannot list hidden keys moves a document with its shape and its hidden names', async () => {
+test('moving a document keeps its structure and hidden keys, even if the user cannot list hidden keys', async () => {
   const url = await startWithUsers()
   await using client = new MusterClient({ endpoints: [url], auth: 'al:a' })
   await applyFile(client, wanted('l: [1]\n_opts: {a: true}', 'yaml', '/app/from'))
@@ -96,7 +96,7 @@ test('a user who cannot list hidden keys moves a document with its shape and its
   expect((await client.document('/app')).value).toEqual({ to: { l: [1], _opts: { a: true } }, web: { port: '80' } })
 })
 
-test('a service logs in with its token, is offered no change of its configuration, and sees a secret only when it asks', async () => {
+test('a service that logs in with its token gets a read-only view of its configuration, with secrets masked', async () => {
   const url = await startWithUsers()
   await using root = new MusterClient({ endpoints: [url], auth: 'root:r' })
   await root.request('POST', '/muster/v1/access', { body: serviceAccess('shop') })
@@ -152,7 +152,7 @@ test('a service logs in with its token, is offered no change of its configuratio
   await ofRoot.getByText('There are no tokens.').waitFor()
 })
 
-test('somebody who is no administrator changes their own password', async () => {
+test('a user who is not an administrator can change their own password', async () => {
   const url = await startWithUsers()
   const page = await openAs('al:a', url, '#/users')
   await page.getByRole('button', { name: 'Change your password…' }).click()

@@ -1,4 +1,4 @@
-/** Values on the page Keys: reading, changing, and two people who change the same one. */
+/** Tests values on the Keys page: viewing, editing, and concurrent edits of the same key. */
 import type { Locator, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { goTo, openConsole } from '../support/browser.ts'
@@ -35,7 +35,7 @@ async function edit(page: Page, text: string): Promise<void> {
   await page.getByRole('textbox', { name: 'New value' }).fill(text)
 }
 
-test('a value is read first, and changed only after Edit', async () => {
+test('a value is read-only until the user clicks Edit', async () => {
   await put('/values/plain', 'one\ntwo')
   const page = await openKey('/values/plain')
   await shown(page).getByText('two').waitFor()
@@ -47,7 +47,7 @@ test('a value is read first, and changed only after Edit', async () => {
   expect(await storedAt('/values/plain')).toBe('three')
 })
 
-test('Ctrl+S and Cmd+S save but never delete, and / searches unless it is typed into something', async () => {
+test('Ctrl+S and Cmd+S save but never confirm a delete, and / focuses the search outside text fields', async () => {
   await put('/values/keyboard', 'old')
   const page = await openKey('/values/keyboard')
   for (const key of ['Control+s', 'Meta+s']) {
@@ -82,7 +82,7 @@ test('Ctrl+S and Cmd+S save but never delete, and / searches unless it is typed 
   expect(await storedAt('/values/keyboard')).toBe('Meta+s/x')
 })
 
-test('JSON is indented on request only, and its numbers stay as they are', async () => {
+test('indents JSON only on request, and preserves its number literals', async () => {
   const text = '{"big":12345678901234567890,"list":[1.0,{}],"text":"a,\\"b\\": {"}'
   await put('/values/limits.json', text)
   const page = await openKey('/values/limits.json')
@@ -99,7 +99,7 @@ test('JSON is indented on request only, and its numbers stay as they are', async
   )
 })
 
-test('JSON and YAML that do not parse are said, and can be saved all the same', async () => {
+test('warns about invalid JSON and YAML, but still allows saving', async () => {
   await put('/values/broken.json', '{"a": 1,, }')
   await put('/values/broken.yaml', 'a: [1, 2\nb: 3')
   const page = await openKey('/values/broken.json')
@@ -116,7 +116,7 @@ test('JSON and YAML that do not parse are said, and can be saved all the same', 
 })
 
 test.each(['{"a": 1}', '{\n"a": 1,\n"b": "x"\n}'])(
-  'typing replaces a selection that the editor has not heard of yet: %j',
+  'typing replaces a selection even before the editor receives selectionchange: %j',
   async (value) => {
     await put('/values/coloured.json', value)
     const page = await openKey('/values/coloured.json')
@@ -132,7 +132,7 @@ test.each(['{"a": 1}', '{\n"a": 1,\n"b": "x"\n}'])(
   },
 )
 
-test('a time to live counts down, and is kept when the value changes', async () => {
+test('the TTL counts down, and is kept when the value is edited', async () => {
   await put('/values/lease', 'mine', { ttl: '500' })
   const page = await openKey('/values/lease')
   await page.getByText(/^8 min (20|1\d) s$/).waitFor()
@@ -149,7 +149,7 @@ test('a time to live counts down, and is kept when the value changes', async () 
   await page.getByText('Expires in').waitFor({ state: 'detached' })
 })
 
-test('of two people who change one key both see both versions, and none is lost', async () => {
+test('when two users edit the same key, the second sees both versions before saving', async () => {
   await put('/values/shared', 'first')
   const slow = await openKey('/values/shared')
   await edit(slow, 'what I want')
@@ -171,7 +171,7 @@ test('of two people who change one key both see both versions, and none is lost'
   await fast.getByRole('textbox', { name: 'Value' }).getByText('what both want').waitFor()
 })
 
-test('a change that the page has not heard of yet is not written over either', async () => {
+test('a save does not overwrite a concurrent change that the page has not received yet', async () => {
   await put('/values/deaf', 'first')
   const page = await openKey('/values/deaf')
   await edit(page, 'mine')
@@ -189,7 +189,7 @@ test('a change that the page has not heard of yet is not written over either', a
   expect(await storedAt('/values/deaf')).toBe('theirs')
 })
 
-test('a program that renews the time to live of a key is in nobody’s way', async () => {
+test('a TTL refresh by another client does not cause an edit conflict', async () => {
   await put('/values/renewed', 'before', { ttl: '500' })
   const page = await openKey('/values/renewed')
   await edit(page, 'after')
@@ -200,7 +200,7 @@ test('a program that renews the time to live of a key is in nobody’s way', asy
   expect(await storedAt('/values/renewed')).toBe('after')
 })
 
-test('a key that is deleted while somebody changes it can be made anew', async () => {
+test('a key that is deleted during editing can be recreated with the edited value', async () => {
   await put('/values/gone', 'first')
   const page = await openKey('/values/gone')
   await edit(page, 'kept')
@@ -212,7 +212,7 @@ test('a key that is deleted while somebody changes it can be made anew', async (
   expect(await storedAt('/values/gone')).toBe('kept')
 })
 
-test('line ends and control characters come back as they were', async () => {
+test('preserves CRLF line endings on save, and flags a binary value', async () => {
   await put('/values/windows', 'one\r\ntwo\r\n')
   const page = await openKey('/values/windows')
   await page.getByRole('button', { name: 'Edit' }).click()
@@ -226,7 +226,7 @@ test('line ends and control characters come back as they were', async () => {
   await page.getByText('This value holds bytes that are not text.').waitFor()
 })
 
-test('a value of 5 MB shows its beginning and can be downloaded', async () => {
+test('shows only the start of a 5 MB value, and downloads the whole value', async () => {
   await put('/values/long', `begin${'x'.repeat(5_000_000)}end`)
   const page = await openKey('/values/long')
   await page.getByText('This value is long.').waitFor()
@@ -241,7 +241,7 @@ test('a value of 5 MB shows its beginning and can be downloaded', async () => {
   expect(length).toBe(5_000_008)
 })
 
-test('markup in names and values stays text, in every part of the page', async () => {
+test('renders HTML in key names and values as plain text in every part of the page', async () => {
   const name = '<img src=x onerror=alert(1)>'
   const names = [name, '%2F', 'with space', '🦊', 'שלום', 'x'.repeat(2000), "it's; $(id) &amp; <b>"]
   for (const one of names) await put(`/markup/${one}`, `<script>alert("${one.slice(0, 10)}")</script>`)

@@ -1,4 +1,4 @@
-/** The page Live: words for what happens, pauses that lose nothing, and members that go away. */
+/** Tests the Live page: event labels, pausing without losing events, and member restarts. */
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { openConsole } from '../support/browser.ts'
@@ -8,7 +8,7 @@ import { eventually } from '../support/eventually.ts'
 /** Requests that are under way at once. */
 const WRITERS = 32
 
-test('each event says what happened, opens with the value before and after, and markup stays text', async () => {
+test('labels each event, shows the old and new value on click, and renders HTML as plain text', async () => {
   const cluster = await startCluster({ members: 1 })
   const { page, url } = await openLive(cluster)
   const { client } = cluster
@@ -50,7 +50,7 @@ test('each event says what happened, opens with the value before and after, and 
   expect(await page.title()).toBe('Live · muster')
 })
 
-test('a pause loses nothing of what others write meanwhile', async () => {
+test('resuming after a pause shows every event that was written during the pause', async () => {
   const cluster = await startCluster({ members: 1 })
   const { page, url } = await openLive(cluster)
   await write(cluster, url, '/n', 0, 20)
@@ -66,7 +66,7 @@ test('a pause loses nothing of what others write meanwhile', async () => {
   expect(await page.getByText(/events (are missing|were missed)/).count()).toBe(0)
 })
 
-test('whoever scrolls down reads in peace, and a tab that nobody looks at catches up', async () => {
+test('scrolling down pauses the list, and a hidden tab catches up when it becomes visible', async () => {
   const cluster = await startCluster({ members: 1 })
   const { page, url } = await openLive(cluster)
   await write(cluster, url, '/n', 0, 100)
@@ -86,7 +86,7 @@ test('whoever scrolls down reads in peace, and a tab that nobody looks at catche
   await kept(page, 140)
 })
 
-test('a pause that is longer than the history says how much is missing, and one can begin with what is left', async () => {
+test('reports the number of missed events when a pause outlasts the history, and can restart from the oldest', async () => {
   const cluster = await startCluster({ members: 1, args: ['--event-history', '100'] })
   const { page, url } = await openLive(cluster)
   await write(cluster, url, '/n', 0, 10)
@@ -105,7 +105,7 @@ test('a pause that is longer than the history says how much is missing, and one 
   await kept(page, 100)
 })
 
-test('a burst fills the list and no more, and past events stay until one goes on', async () => {
+test('caps the list during a burst, and keeps replayed events until the user resumes', async () => {
   const cluster = await startCluster({ members: 1 })
   const { client, urls } = cluster
   const [url = ''] = urls
@@ -122,7 +122,7 @@ test('a burst fills the list and no more, and past events stay until one goes on
   await page.getByText('older events dropped').waitFor()
 })
 
-test('a member that is started again while one looks: the page says so and misses nothing', async () => {
+test('warns while its member restarts, and misses no events', async () => {
   const cluster = await startCluster({ members: 3 })
   const { page, url } = await openLive(cluster)
   const [shown, other] = cluster.members

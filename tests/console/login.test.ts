@@ -1,4 +1,4 @@
-/** Logging in to the console: who gets in, what is said to others, and where the password is not. */
+/** Tests console login: which logins succeed, the error messages, and that the password does not leak. */
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Page } from 'playwright-core'
@@ -17,7 +17,7 @@ async function logIn(page: Page, user: string, password: string): Promise<void> 
   await dialog.getByRole('button', { name: 'Log in' }).click()
 }
 
-test('a page that needs a login offers it, goes on after it, and forgets all at the end', async () => {
+test('prompts for a login when a page needs one, never leaks the password, and clears the session on logout', async () => {
   const { url, member } = await startWithUsers(ROOT_PASSWORD, AL_PASSWORD)
   const page = await openConsole(url, '#/users')
   const dialog = page.getByRole('dialog')
@@ -46,7 +46,7 @@ test('a page that needs a login offers it, goes on after it, and forgets all at 
   await page.getByText('Users and roles are shown to administrators.').waitFor()
 })
 
-test('a user who may read a part gets in, and sees no users', async () => {
+test('a user with limited read access can log in, but cannot see the user list', async () => {
   const { url } = await startWithUsers(ROOT_PASSWORD, AL_PASSWORD)
   const page = await openConsole(url, '#/cluster')
   const dialog = page.getByRole('dialog')
@@ -62,7 +62,7 @@ test('a user who may read a part gets in, and sees no users', async () => {
   for (const hidden of ['registrar', 'root', 'New user']) expect(await page.getByText(hidden).count()).toBe(0)
 })
 
-test('a watch that needs a login waits for it, and then misses nothing', async () => {
+test('an event stream that needs authentication starts after login and delivers events', async () => {
   const { url } = await startWithUsers(ROOT_PASSWORD, AL_PASSWORD)
   const page = await openConsole(url, '#/live')
   await page.getByRole('dialog').waitFor()
@@ -73,14 +73,14 @@ test('a watch that needs a login waits for it, and then misses nothing', async (
   await page.getByText('/seen').waitFor()
 })
 
-test('a cluster that asks nobody who they are offers no login', async () => {
+test('shows no login button when authentication is disabled', async () => {
   const { urls } = await startCluster({ members: 1 })
   const page = await openConsole(urls[0] ?? '', '#/users')
   await page.getByText('Authentication is disabled').waitFor()
   expect(await page.getByRole('button', { name: 'Log in' }).count()).toBe(0)
 })
 
-test('a page of another site changes nothing, whoever looks at it', async () => {
+test('rejects a cross-site form post with 403', async () => {
   const { urls } = await startCluster({ members: 1 })
   const [url = ''] = urls
   const form = `<form method="post" action="${url}/v2/keys/inbox"><input name="value" value="from elsewhere"></form>`

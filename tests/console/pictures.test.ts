@@ -1,8 +1,8 @@
 /**
- * Every page with a cluster at work, on a desktop, a tablet and a phone, and the pictures of `docs/console.md`.
+ * Tests every page against a busy cluster at desktop, tablet and phone widths, and takes the screenshots for `docs/console.md`.
  *
- * `UPDATE_PICTURES=yes npx vitest run console/pictures` takes those anew, which needs five minutes for the charts.
- * `PICTURES_DIR=FOLDER` writes every page at every width there, to be looked at.
+ * `UPDATE_PICTURES=yes npx vitest run console/pictures` retakes the screenshots, which needs five minutes to fill the charts.
+ * `PICTURES_DIR=FOLDER` saves every page at every width in that folder for manual review.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -55,7 +55,9 @@ const INSTANCES = [
   ...[1, 2, 3, 4].map((n) => ['web', n, 'passing', undefined] as const),
 ] as const
 
-test('every page fits every width, and shows what stands in the manual', { timeout: 600_000 }, async () => {
+test('every page fits every screen width and shows the content described in the manual', {
+  timeout: 600_000,
+}, async () => {
   const cluster = await startCluster({ members: 3 })
   const [url = ''] = cluster.urls
   const page = await openConsole(url, '#/cluster', DESKTOP)

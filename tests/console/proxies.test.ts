@@ -1,4 +1,4 @@
-/** The console behind a real nginx on a port of its own, under a name and without TLS: plain, and with two kinds of login. */
+/** Tests the console behind a real nginx on a separate port, with a host name and without TLS: with no login, and with two kinds of login. */
 import { chmod, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'

@@ -1,4 +1,4 @@
-/** Which values the console masks. */
+/** Tests which values the console masks as secrets. */
 import { expect, test } from 'vitest'
 import { looksSecret } from '../../console/secrets.ts'
 
@@ -26,4 +26,6 @@ test.for([
   ['/app/bypass', 'on', false],
   ['/app/url', 'https://example.com:8443/a@b', false],
   ['/services/web/1', '{"host":"10.0.0.1","status":"passing"}', false],
-])('%s with %s: %s', ([key, value, isMasked]) => expect(looksSecret(key, value)).toBe(isMasked))
+])('key %s with value %s is masked as a secret: %s', ([key, value, isMasked]) =>
+  expect(looksSecret(key, value)).toBe(isMasked),
+)

@@ -1,4 +1,7 @@
-/** The page Services: instances of real agents and of the old registrator, in their thousands, as they come and go. */
+/**
+ * Tests the Services page as instances register and deregister: instances from real agents and from the old registrator, and thousands of
+ * instances.
+ */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { Page } from 'playwright-core'
@@ -13,7 +16,7 @@ import { startWithUsersOn } from '../support/users-on.ts'
 /** Requests that are under way at once. */
 const WRITERS = 32
 
-test('the command of an empty list announces a first service, which is drained and put back', async () => {
+test('the command suggested on the empty page registers a service, which can be drained and undrained', async () => {
   const { urls } = await startCluster({ members: 1 })
   const [url = ''] = urls
   const folder = await scratchDir()
@@ -42,7 +45,7 @@ test('the command of an empty list announces a first service, which is drained a
   await page.getByText('3 deregistered, 3 registered').waitFor()
 })
 
-test('a service that dies is seen without a reload, and stands on top', async () => {
+test('a service whose last instance expires moves to the top without a reload', async () => {
   const { client, urls } = await startCluster({ members: 1 })
   const [url = ''] = urls
   await client.put(url, '/services/alive/host:nginx:80', { value: '10.0.0.1:80' })
@@ -59,7 +62,7 @@ test('a service that dies is seen without a reload, and stands on top', async ()
   await page.getByText('1 expired').waitFor()
 })
 
-test('a state that changes without its address shows as well, though no watch above tells of it', async () => {
+test('shows a status change that touches only the hidden _meta record of an instance', async () => {
   const { client, urls } = await startCluster({ members: 1 })
   const [url = ''] = urls
   const record = (status: string): string => JSON.stringify({ host: '10.0.0.1', port: 80, status })
@@ -76,7 +79,7 @@ test('a state that changes without its address shows as well, though no watch ab
   expect(await names(page)).toEqual(['third', 'second', 'first'])
 })
 
-test('markup in names, ids, tags and attributes stays text', async () => {
+test('renders HTML in names, ids, tags and attributes as plain text', async () => {
   const { client, urls } = await startCluster({ members: 1 })
   const [url = ''] = urls
   const name = '<img src=x onerror=document.title=1>'
@@ -101,7 +104,7 @@ test('markup in names, ids, tags and attributes stays text', async () => {
   expect(await page.title()).toBe('Services · muster')
 })
 
-test('10,000 instances: few lines in the page, found by a word, and a change shows', async () => {
+test('with 10,000 instances, renders few rows, supports search, and shows live changes', async () => {
   const cluster = await startCluster({ members: 1 })
   const [url = ''] = cluster.urls
   await announce(cluster, url, 10_000)
@@ -122,7 +125,7 @@ test('10,000 instances: few lines in the page, found by a word, and a change sho
   await page.getByText('9,750 passing').waitFor()
 })
 
-test('a member that is started again while one looks: what was known stands, and what changed shows', async () => {
+test('keeps the known instances while its member restarts, then shows the changes it missed', async () => {
   const cluster = await startCluster({ members: 3 })
   const [shown, other] = cluster.members
   if (shown === undefined || other === undefined) throw new Error('three members were started')
@@ -139,7 +142,7 @@ test('a member that is started again while one looks: what was known stands, and
   await page.getByText('This page may be out of date').waitFor({ state: 'detached' })
 })
 
-test('a user sees what he may read, and is told kindly what he may not', async () => {
+test('a user sees the services they may read, and "Permission denied" for other paths', async () => {
   const { url, as } = await startWithUsersOn(['/services*'])
   await as('root:r').set('/services/web/one', '10.0.0.1:80')
   const page = await openConsole(url, '#/services')
@@ -153,7 +156,7 @@ test('a user sees what he may read, and is told kindly what he may not', async (
   await page.getByText('Permission denied for /config. Log in as a user who can read it').waitFor()
 })
 
-test('no name can become a command in a line that is copied', async () => {
+test('shell-quotes names in a copyable command so that they cannot inject commands', async () => {
   const words = ['a b', "it's", '$(id)', '`id`', '-x', '', '"', '\\', 'two\nlines', '\u0003;id', 'ü', '*']
   const { stdout } = await promisify(execFile)('bash', ['-c', `printf '%s\\0' ${commandLine(words)}`])
   expect(stdout.split('\0').slice(0, -1)).toEqual(words)

@@ -1,7 +1,5 @@
 /**
- * A member whose cluster asks who somebody is: root, and users who may do a part.
- *
- * Owns: making them. Asserts nothing.
+ * Starts a member with authentication enabled, a root user, and users with limited permissions. Contains no assertions.
  */
 import { startCluster } from '../support/cluster.ts'
 import type { MemberProcess } from '../support/member-process.ts'

@@ -1,10 +1,10 @@
-/** The page Users in a real browser: turning users on, making them, and what each may do. */
+/** Tests the Users page in a real browser: enabling authentication, creating users and roles, and checking their permissions. */
 import { expect, test } from 'vitest'
 import { openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
 import { ask } from './users-rig.ts'
 
-test('an administrator turns users on, makes a role and a user, changes both, and sees what they may do', async () => {
+test('an administrator enables authentication, creates and edits a role and a user, and checks permissions', async () => {
   const { urls } = await startCluster({ members: 1 })
   const [url = ''] = urls
   const page = await openConsole(url, '#/users')
@@ -99,7 +99,7 @@ test('an administrator turns users on, makes a role and a user, changes both, an
   expect((await ask(url, 'PUT', '/v2/keys/a', '', { value: '1' })).status).toBe(201)
 })
 
-test('enabling closes the keys to guests, and an open peer port has to be confirmed', async () => {
+test('enabling authentication revokes guest access, and needs confirmation if the peer port is open', async () => {
   const { urls } = await startCluster({ members: 1 })
   const [url = ''] = urls
   const everything = { kv: { read: ['/*'], write: ['/*'] } }
@@ -122,7 +122,7 @@ test('enabling closes the keys to guests, and an open peer port has to be confir
   expect((await ask(url, 'GET', '/v2/keys/')).status).toBe(401)
 })
 
-test('a console that is read-only offers no change', async () => {
+test('a read-only console shows no buttons on the Users page', async () => {
   const { urls } = await startCluster({ members: 1, args: ['--console', 'read-only'] })
   const page = await openConsole(urls[0] ?? '', '#/users')
   await page.getByText('There are no users yet.').waitFor()

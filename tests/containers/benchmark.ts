@@ -1,9 +1,9 @@
 /**
- * Docker's CIS benchmark (1.6 and newer), sections 4 and 5, for containers that run: node benchmark.ts CONTAINER…
+ * Checks running containers against sections 4 and 5 of the CIS Docker Benchmark (1.6 and newer): node benchmark.ts CONTAINER…
  *
- * Prints a line for each point that a container breaks, by its number, and ends with status 1 if there is one. Owns: the points that
- * can be told from a container, its image and its engine. What only people can judge (who made the base image, how they call
- * `docker exec`) is left to them: 4.2, 4.4, 4.5, 4.11, 4.12, 5.19, 5.23, 5.24, 5.28.
+ * Prints a line with the number of each recommendation that a container violates, and exits with 1 if there is any. Owns: the
+ * recommendations that can be checked from a container, its image and its engine. Skips those that need manual review, such as who built
+ * the base image or how `docker exec` is used: 4.2, 4.4, 4.5, 4.11, 4.12, 5.19, 5.23, 5.24, 5.28.
  */
 import { spawnSync } from 'node:child_process'
 import process from 'node:process'

@@ -1,4 +1,4 @@
-/** What can be said of the image without making one. The rest is in run.sh. */
+/** Checks of the container image that do not require building it. The other checks are in run.sh. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -8,7 +8,7 @@ import { ROOT } from '../support/child.ts'
 
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { readonly version: string }
 
-test('the image says which version it has, and manifests ask for that one', () => {
+test("the image's version label and the Kubernetes manifests match the package version", () => {
   expect(lastStage(join(ROOT, 'Dockerfile')).Labels['org.opencontainers.image.version']).toBe(version)
   for (const name of ['muster.yaml', 'backup.yaml', 'restore.yaml']) {
     const text = readFileSync(join(ROOT, 'examples/kubernetes', name), 'utf8')
@@ -16,7 +16,7 @@ test('the image says which version it has, and manifests ask for that one', () =
   }
 })
 
-test('the Dockerfile is read as Docker reads it', () => {
+test('the parsed Dockerfile has the expected user, entrypoint, volume, ports and health check', () => {
   expect(lastStage(join(ROOT, 'Dockerfile'))).toMatchObject({
     User: '1000:1000',
     Entrypoint: ['musterd'],
@@ -34,7 +34,7 @@ test('the Dockerfile is read as Docker reads it', () => {
   })
 })
 
-test('the bill of materials has what was bundled, for the server and for the console, with terms', () => {
+test('the bill of materials lists the bundled server and console packages with their licenses', () => {
   const packages = bundledPackages()
   expect(packages.map(({ name }) => name)).toEqual(
     expect.arrayContaining(['fastify', 'avvio', 'classic-level', 'preact']),

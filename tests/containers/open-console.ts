@@ -1,6 +1,6 @@
 /**
- * `node open-console.ts URL`: opens every page of the console in Chromium. The cluster has the members m1 to m3, and Hello in /message.
- * Fails if a file of the console does not load, or a script throws.
+ * `node open-console.ts URL`: opens every page of the console in Chromium. Expects a cluster with the members m1 to m3 and the value
+ * "Hello" in /message. Fails if a console asset does not load or a script throws.
  */
 import assert from 'node:assert'
 import { chromium } from 'playwright-core'

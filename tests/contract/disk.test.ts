@@ -1,4 +1,4 @@
-/** The disk's contract, on true files and on files in memory. */
+/** Runs the disk contract tests on real files and on in-memory files. */
 import { Database } from '../../src/disk/database.ts'
 import { MemoryFiles } from '../support/memory-files.ts'
 import { scratchDir } from '../support/scratch.ts'

@@ -1,5 +1,5 @@
 /**
- * What every `Disk` promises, as a suite that true files and those of the simulator both run.
+ * The contract tests of `Disk`. They run against both real files and the simulator's files.
  */
 import assert from 'node:assert'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -60,7 +60,7 @@ export function diskContract(name: string, makePlace: MakePlace): void {
 }
 
 function logContract(makePlace: MakePlace): void {
-  test('gives back every field of every entry', async () => {
+  test('returns every field of every entry after a restart', async () => {
     const rig = await formatted(makePlace)
     const log = [
       makeEntry(1, 3, { seq: 0 }),
@@ -71,7 +71,7 @@ function logContract(makePlace: MakePlace): void {
     expect(plain((await rig.restart()).raft.entries)).toEqual(plain(log))
   })
 
-  test('tells no vote from a vote', async () => {
+  test('restores both a recorded vote and the absence of a vote', async () => {
     const rig = await formatted(makePlace)
     for (const vote of [memberId('b2'), undefined]) {
       const hardState = { term: 5, vote, commitIndex: 0 }
@@ -80,7 +80,7 @@ function logContract(makePlace: MakePlace): void {
     }
   })
 
-  test('lets later writes win, synced or not, also when nobody waits between them', async () => {
+  test('keeps the last of many concurrent writes, whether or not they were synced', async () => {
     const rig = await formatted(makePlace)
     const hardStates = Array.from({ length: 200 }, (_, term) => ({ term, vote: undefined, commitIndex: 0 }))
     const writes = hardStates.map((hardState, at) => rig.disk.write({ metadata: { hardState } }, at % 3 === 0))
@@ -89,7 +89,7 @@ function logContract(makePlace: MakePlace): void {
     expect((await rig.restart()).raft.hardState.term).toBe(199)
   })
 
-  test('keeps a fact until null takes it away', async () => {
+  test('keeps a metadata field until it is set to null', async () => {
     const rig = await formatted(makePlace)
     const roster = singleMemberBindings('f1', ME, 'd1')
     await rig.disk.write({ metadata: { roster, isRestored: true } }, true)
@@ -98,7 +98,7 @@ function logContract(makePlace: MakePlace): void {
     expect([rig.disk.metadata.roster, rig.disk.metadata.isRestored]).toEqual([roster, undefined])
   })
 
-  test('forgets the tail that a write overwrites', async () => {
+  test('drops the tail of the log when a write overwrites earlier entries', async () => {
     const rig = await formatted(makePlace)
     for (const log of [entries(1, 3, 1), entries(4, 5, 1), entries(6, 9, 1), entries(5, 5, 2)]) {
       await rig.disk.write({ metadata: {}, entries: log }, true)
@@ -108,7 +108,7 @@ function logContract(makePlace: MakePlace): void {
     expect((await rig.restart()).raft.entries.map(({ term }) => term)).toEqual([1, 1, 3])
   })
 
-  test('begins where it was trimmed, also in the middle of a write, and goes on in fresh files', async () => {
+  test('starts at the trim point, even in the middle of a batch, and continues in new files', async () => {
     const rig = await formatted(makePlace)
     await rig.commit(entries(1, 6, 1))
     rig.disk.rotateLog()
@@ -121,7 +121,7 @@ function logContract(makePlace: MakePlace): void {
 
 function stateContract(makePlace: MakePlace): void {
   test.each([false, true])(
-    'is that of the last checkpoint, with its members and events (whole: %s)',
+    'is restored from the last checkpoint, with its members and events (full checkpoint: %s)',
     async (isWhole) => {
       const rig = await formatted(makePlace)
       expect([await rig.commit(entries(1, 3, 1)), await rig.commit(entries(4, 5, 1), isWhole)]).toEqual([true, true])
@@ -148,12 +148,12 @@ function stateContract(makePlace: MakePlace): void {
     return { rig, other, switchOver }
   }
 
-  test('is not touched by one that is staged', async () => {
+  test('is not affected by a staged snapshot', async () => {
     const { rig } = await staged()
     expect((await rig.restart()).store.digest()).toBe(rig.store.digest())
   })
 
-  test('is replaced by one write, and the log with it', async () => {
+  test('is replaced, together with the log, by the single write that installs a snapshot', async () => {
     const { rig, other, switchOver } = await staged()
     await rig.disk.write({ metadata: {}, entries: entries(4, 30, 1) }, true)
     await switchOver()
@@ -166,7 +166,7 @@ function stateContract(makePlace: MakePlace): void {
     ])
   })
 
-  test('keeps events that are held, also when it is replaced', async () => {
+  test('keeps pinned history readable after a snapshot replaces the state', async () => {
     const { rig, other, switchOver } = await staged()
     const held = rig.disk.pinHistory()
     await switchOver()

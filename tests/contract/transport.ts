@@ -1,8 +1,7 @@
 /**
- * What every transport promises, be it sockets or the simulator's network. Source: `src/replica/ports.ts`.
+ * The contract tests of the peer transport, for both real sockets and the simulator's network. The interface is in `src/replica/ports.ts`.
  *
- * Owns: the tests. Leaves to the caller: a world of members that talk over the transport under test, without faults but
- * those that a test asks for.
+ * The caller provides a set of members that communicate over the transport under test, with no faults except those that a test injects.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { InstallSnapshot, Message } from '../../src/raft/message.ts'
@@ -70,7 +69,7 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       )
     }
 
-    test('messages to one remote arrive in the order in which they were sent', async () => {
+    test('messages to one peer arrive in the order in which they were sent', async () => {
       await connect('a', 'b')
       const { transport } = world.members.a
       for (let i = 1; i <= 200; i += 4) {
@@ -81,7 +80,7 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       expect(numbers('b', 'a')).toEqual(Array.from({ length: 200 }, (_, i) => i + 1))
     })
 
-    test('messages of one call go to the remotes that they are for', async () => {
+    test('messages sent in one call are each delivered to their own recipient', async () => {
       await connect('a', 'b')
       world.members.a.transport.setRemotes(world.remotes('b', 'c'))
       await heard('a', 'c')
@@ -91,7 +90,7 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       expect(numbers('c', 'a')).toEqual([2])
     })
 
-    test('entries arrive with every field and byte as they were', async () => {
+    test('entries arrive with every field and byte unchanged', async () => {
       await connect('a', 'b')
       const entries: Entry[] = [
         entry(8, 1, Buffer.from([0, 1, 2, 253, 254, 255])),
@@ -107,7 +106,7 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       expect(message.entries.map(plain)).toEqual(entries.map(plain))
     })
 
-    test('sending neither throws nor reports before it returns, whatever the state of the remote', async () => {
+    test('send() neither throws nor reports a failure synchronously, even for a dead or unknown peer', async () => {
       await connect('a', 'b')
       await world.kill('b')
       const { transport, unreachable } = world.members.a
@@ -116,14 +115,14 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       expect(unreachable.length).toBe(before)
     })
 
-    test('a message to a member that is not among the remotes is dropped, and that is said', async () => {
+    test('a message to an unknown peer is dropped, and the peer is reported as unreachable', async () => {
       world.members.a.transport.send([heartbeat('a', 'c', 1)])
       await world.until(() => world.members.a.unreachable.includes(world.members.c.id), 'c is reported')
       await connect('a', 'b')
       expect(world.members.c.received).toEqual([])
     })
 
-    test('after the remotes were set without it, a member hears nothing more', async () => {
+    test('a peer receives no more messages after it is removed from the peer list', async () => {
       await connect('a', 'b')
       world.members.a.transport.setRemotes(world.remotes('c'))
       await heard('a', 'c')
@@ -133,7 +132,7 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       expect(world.members.b.received.length).toBe(before)
     })
 
-    test('setting the same remotes again breaks no stream', async () => {
+    test('setting the same peer list again keeps the streams open', async () => {
       await connect('a', 'b')
       const { transport } = world.members.a
       const before = world.members.a.unreachable.length
@@ -144,7 +143,7 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       expect(world.members.a.unreachable.length).toBe(before)
     })
 
-    test('a member whose process ends is unreachable, then gone, and gone is said once', async () => {
+    test('a peer whose process exits is reported as unreachable, and exactly once as gone', async () => {
       await connect('a', 'b')
       await world.kill('b')
       const b = world.members.b.id
@@ -155,7 +154,7 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       expect(world.members.a.gone).toEqual([b])
     })
 
-    test('a member that comes back is heard and hears', async () => {
+    test('a restarted peer can send and receive messages again', async () => {
       await connect('a', 'b')
       await world.kill('b')
       await world.until(() => world.members.a.gone.length > 0, 'b is gone')
@@ -169,7 +168,7 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       }, 'a hears b again')
     })
 
-    test('a snapshot is staged at the other end, and its sender is told once', async () => {
+    test('a snapshot is staged by the receiver, and the sender is notified once', async () => {
       await connect('a', 'b')
       world.members.a.transport.sendSnapshot(world.members.b.id, installSnapshot('a', 'b', 42))
       expect(world.members.a.snapshots).toEqual([])
@@ -179,7 +178,7 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       expect(world.members.b.received.some(({ kind }) => kind === 'installSnapshot')).toBe(false)
     })
 
-    test('a snapshot to a member whose process ended is reported as not arrived', async () => {
+    test('sending a snapshot to a peer whose process has exited is reported as failed', async () => {
       await connect('a', 'b')
       await world.kill('b')
       await world.until(() => world.members.a.gone.length > 0, 'b is gone')
@@ -188,7 +187,7 @@ export function transportContract(name: string, open: () => Promise<ContractWorl
       expect(world.members.a.snapshots).toEqual([{ id: 'b', ok: false }])
     })
 
-    test('a snapshot to a member that is not among the remotes is reported as not arrived', async () => {
+    test('sending a snapshot to an unknown peer is reported as failed', async () => {
       world.members.a.transport.sendSnapshot(world.members.c.id, installSnapshot('a', 'c', 42))
       expect(world.members.a.snapshots).toEqual([])
       await world.until(() => world.members.a.snapshots.length > 0, 'the sender is told')

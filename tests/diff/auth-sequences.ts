@@ -1,7 +1,8 @@
 /**
- * Random sequences of changes to users, roles and auth itself, with requests to keys in between, by all sorts of callers.
+ * Generates random sequences of changes to users, roles and the auth setting, mixed with key requests from various callers.
  *
- * Owns: which requests, with which odds, and undoing all of it. User `root` has one of two passwords, so that whoever cleans up can get in.
+ * Owns: the choice and weights of requests, and the cleanup. The `root` user always has one of two passwords, so that the cleanup can log
+ * in.
  */
 import fc from 'fast-check'
 import type { Side } from './pair.ts'

@@ -1,8 +1,8 @@
 /**
- * A real etcd, where one is installed, answers the transcripts of users, roles and auth as we do, byte for byte, and any requests
- * that are made up from few names, patterns and passwords.
+ * Tests that a real etcd, if installed, returns the same bytes as muster for the user, role and auth transcripts, and for random requests
+ * built from a few names, patterns and passwords.
  *
- * What differs on purpose is in DIFFERS, and in COMPATIBILITY.md.
+ * Intentional differences are listed in DIFFERS and in COMPATIBILITY.md.
  */
 
 import { readFile } from 'node:fs/promises'
@@ -26,7 +26,7 @@ const DIFFERS: Readonly<Record<string, string>> = {
 
 const folder = fileURLToPath(new URL('../http/transcripts/', import.meta.url))
 
-describe.skipIf(!isEtcdInstalled())('etcd 3.4 and muster answer alike (skipped where there is no etcd 3.4)', () => {
+describe.skipIf(!isEtcdInstalled())('the auth API of etcd 3.4 and muster (skipped without etcd 3.4)', () => {
   let etcd: RunningEtcd
   let ours: HttpMember
   let bases: { readonly etcd: number; readonly ours: number }
@@ -47,7 +47,7 @@ describe.skipIf(!isEtcdInstalled())('etcd 3.4 and muster answer alike (skipped w
     await ours.close()
   })
 
-  test.each(FILES)('%s', { timeout: 60_000 }, async (file) => {
+  test.each(FILES)('both return the same responses for the transcript %s', { timeout: 60_000 }, async (file) => {
     const { blocks } = parseScript(await readFile(folder + file, 'utf8'))
     for (const { commands } of blocks) {
       const [first = '', ...rest] = commands
@@ -61,7 +61,9 @@ describe.skipIf(!isEtcdInstalled())('etcd 3.4 and muster answer alike (skipped w
     }
   })
 
-  test('any requests, one after the other, whatever the last ones left behind', { timeout: 300_000 }, async () => {
+  test('both return the same responses for random request sequences, with state kept between sequences', {
+    timeout: 300_000,
+  }, async () => {
     const sequence = fc.array(someRequest(), { minLength: 5, maxLength: REQUESTS_MAX })
     const property = fc.asyncProperty(sequence, async (requests) => {
       for (const request of requests) {

@@ -1,4 +1,7 @@
-/** Random sequences with users, roles and auth are answered alike. One for every fifty of the others: bcrypt is slow. */
+/**
+ * Tests that etcd and muster respond identically to random sequences of user, role and auth requests. Runs 1/50 of the usual number of
+ * sequences, because bcrypt is slow.
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { anyAuthSequence, forgetUsers } from './auth-sequences.ts'
 import { Uses } from './explained.ts'
@@ -29,7 +32,7 @@ describe.skipIf(missing !== undefined)(
 
     afterAll(() => pair.end())
 
-    test('are handled by etcd and muster alike', { timeout }, async () => {
+    test('etcd and muster respond identically to random sequences of auth requests', { timeout }, async () => {
       const uses = new Uses()
       const prepare = async (): Promise<void> => {
         await Promise.all([forgetUsers(pair.etcd), forgetUsers(pair.muster)])

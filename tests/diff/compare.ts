@@ -1,8 +1,8 @@
 /**
- * Whether two answers to one request are equal, byte for byte, but for dates, ids and the clock.
+ * Compares two responses to the same request byte for byte, ignoring dates, ids and clock values.
  *
- * Owns: what is masked, and what is checked of it all the same: a length is that of its body, times agree, a remaining time
- * is right by its own expiration. Leaves to others: differences that are meant (explained).
+ * Owns: the masking, and the checks that still apply to masked values: a content length must match its body, times must agree, and a
+ * remaining TTL must match its expiration. Leaves to others: intentional differences (`explained.ts`).
  */
 import { expirationsOf, inOneOrder, withoutExpirations } from './json-text.ts'
 import type { Pair, Side } from './pair.ts'

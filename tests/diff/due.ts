@@ -1,8 +1,8 @@
 /**
- * Keys that shall be gone soon, and waiting until they are, on both servers.
+ * Tracks keys that are about to expire, and waits until they have expired on both servers.
  *
- * Owns: when the last of them falls due, and whether the machine was so slow that one may have gone too early for the try to
- * say anything.
+ * Owns: the time of the last expiration, and detecting that the machine was so slow that a key may have expired too early, which makes the
+ * run inconclusive.
  */
 import { expirationsOf } from './json-text.ts'
 import type { Pair } from './pair.ts'

@@ -1,4 +1,7 @@
-/** Random sequences in which keys expire are answered alike. One for every hundred of the others: they take seconds. */
+/**
+ * Tests that etcd and muster respond identically to random sequences in which keys expire. Runs 1/100 of the usual number of sequences,
+ * because each takes seconds.
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Uses } from './explained.ts'
 import { findDifference, searchFromEnvironment } from './find.ts'
@@ -7,7 +10,7 @@ import { anyExpirySequence } from './sequences.ts'
 
 const missing = whyNoEtcd()
 
-describe.skipIf(missing !== undefined)(`what expires${missing === undefined ? '' : ` (skipped: ${missing})`}`, () => {
+describe.skipIf(missing !== undefined)(`key expiry${missing === undefined ? '' : ` (skipped: ${missing})`}`, () => {
   let pair: Pair
 
   beforeAll(async () => {
@@ -16,7 +19,7 @@ describe.skipIf(missing !== undefined)(`what expires${missing === undefined ? ''
 
   afterAll(() => pair.end())
 
-  test('does so in the same way in etcd and muster', async () => {
+  test('etcd and muster respond identically to random sequences with expiring keys', async () => {
     const search = searchFromEnvironment(1 / 100)
     const uses = new Uses()
     const found = await findDifference(pair, anyExpirySequence, search, uses)

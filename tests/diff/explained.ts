@@ -1,8 +1,8 @@
 /**
- * Differences that are meant: each cites the entry of COMPATIBILITY.md that gives its reason, by its words, and explains
- * as little as it can.
+ * Intentional differences from etcd. Each one quotes the entry in COMPATIBILITY.md that gives its reason, and matches as narrowly as
+ * possible.
  *
- * Owns: the table, and how often each row was needed. Leaves to others: what is equal anyhow (compare).
+ * Owns: the table, and counting how often each row was used. Leaves to others: values that already compare as equal (`compare.ts`).
  */
 import type { Shown } from './compare.ts'
 import type { Observation } from './run.ts'

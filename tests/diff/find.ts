@@ -1,8 +1,8 @@
 /**
- * Looks for a sequence that the two servers answer differently, and makes it short.
+ * Searches for a request sequence to which the two servers respond differently, and shrinks it.
  *
- * Owns: how many sequences, from which seed; running a difference again before it is believed; the report. Leaves to others:
- * running one (run), what is equal (compare), what is meant (explained).
+ * Owns: the number of sequences and the seed, reproducing a difference before reporting it, and the report. Leaves to others: running a
+ * sequence (`run.ts`), comparing responses (`compare.ts`) and intentional differences (`explained.ts`).
  */
 
 import fc from 'fast-check'

@@ -1,4 +1,4 @@
-/** The comparison itself: what is broken is found and made short, and what is meant is written down. */
+/** Tests the differential test harness itself: it finds and shrinks injected differences, and every intentional difference is documented. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -12,7 +12,7 @@ import { type Observation, runSequence } from './run.ts'
 import { anySequence } from './sequences.ts'
 import { type Ask, fill } from './steps.ts'
 
-test('every explained difference is a row of COMPATIBILITY.md, once', () => {
+test('every intentional difference has exactly one row in COMPATIBILITY.md', () => {
   const rows = readFileSync(join(ROOT, 'COMPATIBILITY.md'), 'utf8')
     .split('\n')
     .filter((line) => line.startsWith('| '))
@@ -21,7 +21,7 @@ test('every explained difference is a row of COMPATIBILITY.md, once', () => {
   expect(missing.map(({ entry }) => entry)).toEqual([])
 })
 
-test('listings are put in order without touching how they are written', () => {
+test('sorts listings by key without reformatting their JSON', () => {
   const listing =
     '{"node":{"dir":true,"nodes":[{"key":"/b","nodes":[{"key":"/b/]},"},{"key":"/b/\\""}]},{"key":"/a"}],"x":1}}'
   expect(inOneOrder(listing)).toBe(
@@ -29,18 +29,18 @@ test('listings are put in order without touching how they are written', () => {
   )
 })
 
-test('indexes are counted exactly, however large', () => {
+test('index placeholders are computed exactly, up to the 64-bit maximum', () => {
   const filling = { prefix: 'x', index: 7, sharedIndex: 0 }
   expect(fill('{p}?{C}&{C-7}&{C+18446744073709551608}', filling)).toBe('x?7&0&18446744073709551615')
 })
 
-test('nothing looks back to where the two have not the same history', () => {
+test('the {L} placeholder never points before the history that both servers share', () => {
   expect(fill('{L}', { prefix: '', index: 5000, sharedIndex: 0 })).toBe('4100')
   expect(fill('{L}', { prefix: '', index: 5000, sharedIndex: 4800 })).toBe('4800')
   expect(fill('{L}', { prefix: '', index: 5, sharedIndex: 0 })).toBe('0')
 })
 
-test('what is written longer for its characters may be cut into chunks for that', () => {
+test("tolerates chunked encoding when escaping U+FFFD makes muster's response longer", () => {
   const step = { kind: 'ask', method: 'GET', target: '/', headers: [], body: undefined, contentType: '', chunkBytes: 0 }
   const head = 'HTTP/1.1 412 Precondition Failed\n'
   const shown = {
@@ -55,7 +55,7 @@ test('what is written longer for its characters may be cut into chunks for that'
 const missing = whyNoEtcd()
 
 describe.skipIf(missing !== undefined)(
-  `a broken answer${missing === undefined ? '' : ` (skipped: ${missing})`}`,
+  `detection of differing responses${missing === undefined ? '' : ` (skipped: ${missing})`}`,
   () => {
     let pair: Pair
 
@@ -65,7 +65,7 @@ describe.skipIf(missing !== undefined)(
 
     afterAll(() => pair.end())
 
-    test('cannot hide in the last event of a stream, which is always waited for', async () => {
+    test('always waits for the last event of a streaming watch', async () => {
       const plain = { headers: [], body: undefined, contentType: '', chunkBytes: 0 }
       const steps: Ask[] = [
         { ...plain, kind: 'watch', method: 'GET', target: '/v2/keys/{p}/a?wait=true&stream=true' },
@@ -94,7 +94,7 @@ describe.skipIf(missing !== undefined)(
       ],
     ]
 
-    test.each(BREAKS)('%s is found, and the sequence made short', async (_, breaks, request) => {
+    test.each(BREAKS)('finds a difference injected %s and shrinks the sequence', async (_, breaks, request) => {
       const broken = (some: Pair, observation: Observation): Shown => {
         const { etcd, muster } = show(some, observation)
         return { etcd, muster: breaks(muster) }

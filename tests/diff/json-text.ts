@@ -1,8 +1,8 @@
 /**
- * The JSON of answers as text: parts of it are compared, moved or masked, and never parsed and written again, since how it
- * is written is what is compared.
+ * Handles the JSON of responses as text. Parts are compared, moved or masked, but never parsed and re-serialized, because the exact
+ * formatting is part of the comparison.
  *
- * Owns: listings in the order of their keys, times and what remains of them.
+ * Owns: sorting listings by key, and handling expiration times and remaining TTLs.
  */
 
 /** Sorts the children in every listing, by their text; etcd lists in any order unless asked to sort. */

@@ -1,6 +1,6 @@
 /**
- * Changes of members are answered alike, by clusters that are thrown away: a member that is added and never starts takes the
- * majority from etcd, so that adding one comes last. One cluster for every five hundred of the other sequences.
+ * Tests that etcd and muster respond identically to membership changes, on disposable clusters. Adding a member that never starts costs
+ * etcd its quorum, so an add always comes last. Uses one cluster per 500 of the usual sequences.
  */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -64,7 +64,7 @@ const clusters = Math.max(CLUSTERS_MIN, search.sequences)
 test
   .skipIf(missing !== undefined)
   .each(fc.sample(script, { numRuns: clusters, seed: search.seed }).map((steps, at) => ({ at, steps })))(
-  `changes of members are answered alike by cluster $at (TEST_SEED=${search.seed})${missing === undefined ? '' : ` (skipped: ${missing})`}`,
+  `etcd and muster respond identically to membership changes, run $at (TEST_SEED=${search.seed})${missing === undefined ? '' : ` (skipped: ${missing})`}`,
   async ({ steps }) => {
     const pair = await Pair.start()
     try {

@@ -1,7 +1,7 @@
 /**
- * What is odd: paths, values, numbers, booleans, paths that are not of the key space, requests that break rules of HTTP.
+ * Unusual inputs: paths, values, numbers, booleans, paths outside the key space, and requests that violate HTTP.
  *
- * Owns: the lists. Everything is Latin-1 as it goes over the wire.
+ * Owns: the lists. All strings are Latin-1, exactly as sent on the wire.
  */
 import fc from 'fast-check'
 import { type Ask, FORM, type Raw } from './steps.ts'

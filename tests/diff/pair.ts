@@ -1,8 +1,9 @@
 /**
- * The two servers that are compared: a real etcd 3.4 and a musterd, one member each, on data in memory where there is any.
+ * The two servers under comparison: a real etcd 3.4 and a musterd, each with one member, with their data on a memory file system if one is
+ * available.
  *
- * Owns: starting and ending them, their connections, and that both stand at the same index before a sequence begins, so
- * that indexes need no translation: whatever shows one shows the same number.
+ * Owns: starting and stopping the servers, their connections, and bringing both to the same index before each sequence, so that indexes can
+ * be compared without translation.
  */
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'

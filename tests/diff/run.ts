@@ -1,8 +1,8 @@
 /**
- * Runs a sequence against both servers, step by step, each step at the same time on both.
+ * Runs a sequence against both servers, sending each step to both at the same time.
  *
- * Owns: connections, watches that stay open meanwhile, waiting for what expires, when a try says nothing. Leaves to others:
- * whether what came is equal (compare).
+ * Owns: connections, watches that stay open across steps, waiting for keys to expire, and deciding when a run is inconclusive. Leaves to
+ * others: comparing the responses (`compare.ts`).
  */
 import { Due } from './due.ts'
 import type { Pair, Side } from './pair.ts'

@@ -1,4 +1,7 @@
-/** Random sequences are answered alike by etcd 3.4 and muster. `DIFF_SEQUENCES` says how many, `TEST_SEED` replays. */
+/**
+ * Tests that etcd 3.4 and muster respond identically to random request sequences. `DIFF_SEQUENCES` sets the number of sequences, and
+ * `TEST_SEED` replays a run.
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Uses } from './explained.ts'
 import { findDifference, searchFromEnvironment } from './find.ts'
@@ -27,7 +30,7 @@ describe.skipIf(missing !== undefined)(
 
     afterAll(() => pair.end())
 
-    test('are answered by etcd and muster alike', { timeout }, async () => {
+    test('etcd and muster respond identically to random sequences', { timeout }, async () => {
       const uses = new Uses()
       const startMs = performance.now()
       const found = await findDifference(pair, anySequence, search, uses)

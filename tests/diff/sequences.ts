@@ -1,8 +1,8 @@
 /**
- * Random sequences of requests over all of `/v2`.
+ * Generates random request sequences that cover all of `/v2`.
  *
- * Owns: which requests, with which odds. Names and values are few, so that requests meet each other. Leaves to others: odd
- * paths and values (odd), bytes on the wire (steps).
+ * Owns: the choice and weights of requests. Uses few names and values, so that requests often touch the same keys. Leaves to others:
+ * unusual paths and values (`odd.ts`) and the bytes on the wire (`steps.ts`).
  */
 import fc from 'fast-check'
 import { BOOLEANS, elsewhere, jsonRequest, NOISE, oddPath, raw, TTLS, UINTS, VALUES } from './odd.ts'

@@ -1,12 +1,11 @@
 /**
- * The steps of a sequence: plain records of templates, which are filled in for each try.
+ * The steps of a sequence: plain records of templates, which are filled in for each run.
  *
- * Owns: what a template may hold, the bytes of a request. Leaves to others: which steps there are (sequences), running them
- * (run).
+ * Owns: the template syntax and the bytes of a request. Leaves to others: generating steps (`sequences.ts`) and running them (`run.ts`).
  *
- * In any text `{p}` is the name of the try's own directory, `{C}` the index at that moment, `{C-3}` and `{C+1}` count
- * from it, and `{L}` is long ago, as far as both servers' histories are the same. What differs between the servers is masked in answers
- * and not sent.
+ * In any text, `{p}` is the name of the run's own directory and `{C}` is the current index. `{C-3}` and `{C+1}` are offsets from that
+ * index. `{L}` is an old index that is still within the history that both servers share. Values that differ between the servers are masked
+ * in responses and never sent.
  */
 
 /** One request. All its texts are Latin-1 templates. */

@@ -1,4 +1,4 @@
-/** Takeovers from a real etcd that random ones do not reach: a large database of API 3, and the machine of a learner. */
+/** Tests takeovers from a real etcd that the random tests do not cover: a large v3 API database, and a learner's machine. */
 import { rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'

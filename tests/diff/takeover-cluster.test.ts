@@ -1,6 +1,6 @@
 /**
- * Three real etcds are stopped while clients write, and started again as musterds: same command lines, same data directories. What was
- * acknowledged is there, and they are the same three members.
+ * Stops three real etcd members while clients write, and restarts them as musterd with the same command lines and data directories. All
+ * acknowledged writes and the membership must be preserved.
  */
 import { describe, expect, test } from 'vitest'
 import type { Child } from '../support/child.ts'
@@ -47,8 +47,8 @@ function signalled(etcds: readonly Child[], signal: NodeJS.Signals): Promise<unk
   return Promise.all(etcds.map((etcd) => etcd.exited))
 }
 
-describe.skipIf(!isEtcdInstalled())('three etcds 3.4 (skipped where it is not installed)', () => {
-  test('all killed at once: the three go on, with all that was acknowledged', async () => {
+describe.skipIf(!isEtcdInstalled())('takeover of a three-member etcd 3.4 cluster (skipped without etcd)', () => {
+  test('keeps the members and all acknowledged writes after every etcd is killed at once', async () => {
     const { etcds, cluster } = await startEtcdCluster(['--snapshot-count', '1000'])
     const { acknowledged, members } = await stopUnderWrites(cluster, () => signalled(etcds, 'SIGKILL'))
     await cluster.start()
@@ -64,7 +64,7 @@ describe.skipIf(!isEtcdInstalled())('three etcds 3.4 (skipped where it is not in
     expect((await cluster.untilEqual()).digest).not.toBe(digest)
   })
 
-  test('stopped one after the other, and one is not started for a while', async () => {
+  test('succeeds with two members after a rolling stop of etcd, and the third can join later', async () => {
     const { etcds, cluster } = await startEtcdCluster()
     const { acknowledged } = await stopUnderWrites(cluster, async () => {
       for (const etcd of etcds) await signalled([etcd], 'SIGTERM')
@@ -83,7 +83,7 @@ describe.skipIf(!isEtcdInstalled())('three etcds 3.4 (skipped where it is not in
     expect((await fetch(`${three?.url}/v2/keys/meanwhile`)).status).toBe(200)
   })
 
-  test('killed again and again while they take over', async () => {
+  test('keeps all acknowledged writes when members are killed repeatedly during the takeover', async () => {
     const { etcds, cluster } = await startEtcdCluster()
     const { acknowledged, members } = await stopUnderWrites(cluster, () => signalled(etcds, 'SIGKILL'))
     for (const saying of [/waits for others/, /took over etcd's data|sends them/, /took over|sends them/]) {

@@ -1,8 +1,8 @@
 /**
- * The life of a real etcd cluster of one or two members, step by step.
+ * Drives a real etcd cluster of one or two members through the steps of a plan.
  *
- * Owns: its processes, and the requests that each step stands for. Most answers do not matter: a step that etcd refuses is part of the
- * test. Asserts nothing.
+ * Owns: the etcd processes and the requests for each step. Most responses are ignored, because a step that etcd rejects is still part of
+ * the test. Asserts nothing.
  */
 import { join } from 'node:path'
 import type { MemberJson } from '../../src/api.ts'

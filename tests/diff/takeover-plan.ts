@@ -1,7 +1,7 @@
 /**
- * What happens to an etcd before muster takes over, drawn from a seed.
+ * Generates from a seed the operations that run against etcd before muster takes over.
  *
- * Owns: the kinds of steps and how often each comes. Leaves to others: carrying them out (`takeover-life.ts`).
+ * Owns: the kinds of steps and their weights. Leaves to others: executing the steps (`takeover-life.ts`).
  */
 import fc from 'fast-check'
 

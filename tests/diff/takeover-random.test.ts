@@ -1,7 +1,7 @@
 /**
- * Random things happen to a real etcd, and muster takes over: keys, indexes, events, members, users and roles must be equal.
+ * Runs random operations against a real etcd and then lets muster take over. Keys, indexes, events, members, users and roles must be equal.
  *
- * TAKEOVERS says how many. Their seeds count up from TEST_SEED.
+ * TAKEOVERS sets the number of runs. Their seeds count up from TEST_SEED.
  */
 
 import { afterAll, beforeAll, describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
@@ -83,7 +83,7 @@ async function shownByMusters(life: EtcdLife, voters: readonly EtcdMember[]): Pr
   }
 }
 
-describe.skipIf(!isEtcdInstalled())('muster shows what etcd showed (skipped where etcd 3.4 is not installed)', () => {
+describe.skipIf(!isEtcdInstalled())('takeover after random etcd operations (skipped without etcd 3.4)', () => {
   const counts = new Map<string, number>()
   const count = (what: string): void => void counts.set(what, (counts.get(what) ?? 0) + 1)
   let places: Places
@@ -97,34 +97,38 @@ describe.skipIf(!isEtcdInstalled())('muster shows what etcd showed (skipped wher
     console.log(`TEST_SEED=${SEED} TAKEOVERS=${COUNT}\n${lines.join(', ')}`)
   })
 
-  test.each(SEEDS)('seed %d', { timeout: MS_MAX }, async (seed) => {
-    const plan = planOf(seed)
-    const life = new EtcdLife(plan, places, await scratchDir(), count)
-    onTestFinished(() => life.stop('kill'))
-    onTestFailed(async () => {
-      // A muster that still waits for others keeps its ports.
-      places = await choosePlaces()
-      const replay = `TEST_SEED=${seed} TAKEOVERS=1 npx vitest run takeover-random`
-      console.error(`${replay}\n${JSON.stringify(plan).replaceAll('long ', '')}`)
-    })
-    await life.start()
-    for (const step of plan.steps) await life.take(step)
-    await life.settle()
-    const voters = life.second?.votes === true ? life.running : [life.first]
-    // What became of writes in flight, only an etcd that starts again can tell. Of two, either may lead then, and drop the other's.
-    const end = plan.end === 'killWhileWriting' && life.second !== undefined ? 'kill' : plan.end
-    const before = end === 'killWhileWriting' ? undefined : await shownBy(life)
-    await life.stop(end)
-    const muster = await shownByMusters(life, voters)
-    if (before === undefined) await life.start()
-    const etcd = before ?? (await shownBy(life))
+  test.each(SEEDS)(
+    'muster serves the same keys, events, members and users as etcd (seed %d)',
+    { timeout: MS_MAX },
+    async (seed) => {
+      const plan = planOf(seed)
+      const life = new EtcdLife(plan, places, await scratchDir(), count)
+      onTestFinished(() => life.stop('kill'))
+      onTestFailed(async () => {
+        // A muster that still waits for others keeps its ports.
+        places = await choosePlaces()
+        const replay = `TEST_SEED=${seed} TAKEOVERS=1 npx vitest run takeover-random`
+        console.error(`${replay}\n${JSON.stringify(plan).replaceAll('long ', '')}`)
+      })
+      await life.start()
+      for (const step of plan.steps) await life.take(step)
+      await life.settle()
+      const voters = life.second?.votes === true ? life.running : [life.first]
+      // What became of writes in flight, only an etcd that starts again can tell. Of two, either may lead then, and drop the other's.
+      const end = plan.end === 'killWhileWriting' && life.second !== undefined ? 'kill' : plan.end
+      const before = end === 'killWhileWriting' ? undefined : await shownBy(life)
+      await life.stop(end)
+      const muster = await shownByMusters(life, voters)
+      if (before === undefined) await life.start()
+      const etcd = before ?? (await shownBy(life))
 
-    // Publishing client URLs takes an index. etcd does it at each start, and muster on all members but the one whose data go on.
-    const index = etcd.index - (before === undefined ? 1 : 0) + voters.length - 1
-    const members = etcd.members.map((member) =>
-      voters.some(({ name }) => name === member.name) ? member : { ...member, clientURLs: [] },
-    )
-    expect(muster).toEqual({ ...etcd, index, members })
-    count(`takeovers of ${voters.length} voting, ${members.length - voters.length} learning`)
-  })
+      // Publishing client URLs takes an index. etcd does it at each start, and muster on all members but the one whose data go on.
+      const index = etcd.index - (before === undefined ? 1 : 0) + voters.length - 1
+      const members = etcd.members.map((member) =>
+        voters.some(({ name }) => name === member.name) ? member : { ...member, clientURLs: [] },
+      )
+      expect(muster).toEqual({ ...etcd, index, members })
+      count(`takeovers of ${voters.length} voting, ${members.length - voters.length} learning`)
+    },
+  )
 })

@@ -1,7 +1,7 @@
 /**
- * A real etcd is killed while clients write. Both etcd, started again, and muster go on with its data: they have to show the same.
+ * Kills a real etcd while clients write. The restarted etcd and muster both start from its data and must serve the same content.
  *
- * TAKEOVER_KEYS says how many keys there are.
+ * TAKEOVER_KEYS sets the number of keys.
  */
 
 import { cp } from 'node:fs/promises'
@@ -53,7 +53,7 @@ async function shown(url: string): Promise<readonly string[]> {
   return texts
 }
 
-test(`${KEYS} keys of an etcd that was killed are here what they are there`, async () => {
+test(`muster serves the same ${KEYS} keys as a restarted etcd after taking over a killed etcd's data`, async () => {
   const folder = await scratchDir()
   const dataDir = join(folder, 'etcd')
   const args = ['--snapshot-count', '3000']

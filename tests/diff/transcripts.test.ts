@@ -1,7 +1,7 @@
 /**
- * A real etcd, where one is installed, answers the transcripts' requests as we do.
+ * Tests that a real etcd, if installed, responds to the requests in the transcripts as muster does.
  *
- * What differs on purpose is in DIFFERS, and in COMPATIBILITY.md.
+ * Intentional differences are listed in DIFFERS and in COMPATIBILITY.md.
  */
 import { readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
@@ -18,7 +18,7 @@ const DIFFERS: Readonly<Record<string, string>> = { 'Content-Type: ;;': 'the cau
 
 const folder = fileURLToPath(new URL('../http/transcripts/', import.meta.url))
 
-describe.skipIf(!isEtcdInstalled())('etcd 3.4 and muster answer alike', () => {
+describe.skipIf(!isEtcdInstalled())('the keys API of etcd 3.4 and muster', () => {
   let etcd: RunningEtcd
   let ours: HttpMember
 
@@ -32,7 +32,7 @@ describe.skipIf(!isEtcdInstalled())('etcd 3.4 and muster answer alike', () => {
     await ours.close()
   })
 
-  test.each(FILES)('%s', { timeout: 60_000 }, async (file) => {
+  test.each(FILES)('both return the same responses for the transcript %s', { timeout: 60_000 }, async (file) => {
     const { blocks } = parseScript(await readFile(folder + file, 'utf8'))
     await exchange(etcd.port, requestText('DELETE', '/v2/keys/none'))
     const bases = { etcd: await indexOf(etcd.port), ours: await indexOf(ours.port) }

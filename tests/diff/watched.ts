@@ -1,8 +1,7 @@
 /**
- * What watchers got, where etcd's rules of looking back differ from ours.
+ * Recognizes watch results that differ because etcd and muster replay past events by different rules.
  *
- * Owns: telling each of those rules apart, by the first event that etcd delivered and what was asked. Leaves to others: the
- * reasons (COMPATIBILITY.md).
+ * Owns: identifying each rule from the request and the first event that etcd delivered. Leaves to others: the reasons (COMPATIBILITY.md).
  */
 import type { Shown } from './compare.ts'
 import type { Observation } from './run.ts'

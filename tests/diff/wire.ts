@@ -1,8 +1,8 @@
 /**
- * One connection to one server, and what comes back on it as a value: an answer, a close, or silence.
+ * One connection to one server. Each result is returned as a value: a response, a closed connection or silence.
  *
- * Owns: telling where an answer ends, for whatever HTTP version, method and framing. Text is Latin-1, a character per byte.
- * Leaves to others: what is sent, what answers mean.
+ * Owns: finding the end of a response for any HTTP version, method and framing. Text is Latin-1, one character per byte. Leaves to others:
+ * building requests and interpreting responses.
  */
 import { once } from 'node:events'
 import { createConnection, type Socket } from 'node:net'

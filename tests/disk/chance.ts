@@ -1,4 +1,4 @@
-/** Random numbers that follow from a seed (Mulberry32). */
+/** A seeded pseudo-random number generator (Mulberry32). */
 import type { Chance } from '../support/memory-files.ts'
 
 export function chanceOf(seed: number): Chance {

@@ -1,9 +1,9 @@
 /**
- * A member whose disk changed what was written serves everything that it acknowledged, or refuses and changes nothing. One that runs
- * meanwhile writes its files anew from memory.
+ * Tests disk corruption. A member that starts on corrupted files either serves every acknowledged write, or refuses to start and changes
+ * nothing. A running member rewrites its files from memory.
  *
- * The cases take each kind of file with each harm in turn. `DAMAGE_CASES=1000` runs so many of stopped members, and as many of running
- * ones. `DAMAGE_SEED=n` runs one alone: a failure names it.
+ * The cases combine each kind of file with each kind of corruption. `DAMAGE_CASES=1000` runs that many cases for stopped members, and the
+ * same number for running members. `DAMAGE_SEED=n` runs a single case. A failure prints its seed.
  */
 
 import { type ChildProcess, fork } from 'node:child_process'
@@ -92,7 +92,7 @@ function runIn(runner: ChildProcess, one: Case, tell: Tell): Promise<string | un
   })
 }
 
-test('without damage each directory is served whole, and every file in it is of a known kind', async () => {
+test('an undamaged directory serves all its data, and contains only known kinds of files', async () => {
   for (const of of written) {
     const known = new Set<string>()
     for (const kind of KINDS) for (const name of await filesOf(of.directory, kind)) known.add(name)
@@ -106,22 +106,28 @@ test('without damage each directory is served whole, and every file in it is of 
   }
 })
 
-test('a stopped member is served whole, or refused with the file that is to blame', TIMEOUT, () =>
-  eachCase('stopped', damageStopped),
+test(
+  'a member corrupted while stopped serves all its data, or refuses to start and names the damaged file',
+  TIMEOUT,
+  () => eachCase('stopped', damageStopped),
 )
 
-test('a running member hands on no damage, mends it from memory, and starts whole again', TIMEOUT, async () => {
-  let runner: ChildProcess | undefined
-  onTestFinished(() => void runner?.kill('SIGKILL'))
-  await eachCase('running', async (one, tell) => {
-    if (runner?.connected !== true) {
-      const stdio = ['ignore', 'ignore', 'pipe', 'ipc'] as const
-      const options = { execPath: NODE, execArgv: [], serialization: 'advanced', stdio: [...stdio] } as const
-      runner = fork(join(ROOT, 'tests/support/damage-runner.ts'), options)
-    }
-    const verdict = await runIn(runner, one, tell)
-    if (verdict !== undefined) return verdict
-    await expectRefusal(one)
-    return 'ended by LevelDB, then refused'
-  })
-})
+test(
+  'a member corrupted while running serves no bad data, repairs its files from memory, and restarts intact',
+  TIMEOUT,
+  async () => {
+    let runner: ChildProcess | undefined
+    onTestFinished(() => void runner?.kill('SIGKILL'))
+    await eachCase('running', async (one, tell) => {
+      if (runner?.connected !== true) {
+        const stdio = ['ignore', 'ignore', 'pipe', 'ipc'] as const
+        const options = { execPath: NODE, execArgv: [], serialization: 'advanced', stdio: [...stdio] } as const
+        runner = fork(join(ROOT, 'tests/support/damage-runner.ts'), options)
+      }
+      const verdict = await runIn(runner, one, tell)
+      if (verdict !== undefined) return verdict
+      await expectRefusal(one)
+      return 'ended by LevelDB, then refused'
+    })
+  },
+)

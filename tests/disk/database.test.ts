@@ -1,4 +1,4 @@
-/** The data directory: what can be wrong with it, and the sentence for it. */
+/** Tests opening a data directory: the possible problems, and the error message for each. */
 
 import { chmod, mkdir, readdir, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -36,13 +36,13 @@ async function written(): Promise<string> {
 
 const KEYS = join('db', 'store', 'keys-2')
 
-test('a directory that does not exist is made, for this user only, parents too', async () => {
+test('creates a missing directory and its parents, with mode 0700', async () => {
   const directory = join(await scratchDir(), 'deep', 'down')
   await open(directory)
   expect((await stat(directory)).mode & 0o777).toBe(0o700)
 })
 
-test('what was written is there after closing and opening again, unsynced facts too', async () => {
+test('keeps keys and unsynced log metadata across a close and reopen', async () => {
   const directory = await scratchDir()
   const rig = await start(directory)
   await rig.do(command.set('/a', '1'))
@@ -52,7 +52,7 @@ test('what was written is there after closing and opening again, unsynced facts 
   expect([store.tree.find('/a')?.value, disk.metadata.isRestored, disk.needsRepair]).toEqual(['1', true, false])
 })
 
-test('a directory that another process has open is refused, and says so', async () => {
+test('refuses a directory that is already open, with an error that explains the lock', async () => {
   const directory = await scratchDir()
   await open(directory)
   await expect(Database.open(directory)).rejects.toMatchObject({
@@ -61,7 +61,7 @@ test('a directory that another process has open is refused, and says so', async 
   })
 })
 
-test('a directory with something else in it is refused and left as it was', async () => {
+test('refuses a directory with unrelated files, and leaves it unchanged', async () => {
   const directory = await scratchDir()
   await writeFile(join(directory, 'letter.txt'), 'dear diary')
   await expect(Database.open(directory)).rejects.toMatchObject({
@@ -71,7 +71,7 @@ test('a directory with something else in it is refused and left as it was', asyn
   expect(await readdir(directory)).toEqual(['letter.txt'])
 })
 
-test('a data directory of etcd is recognised', async () => {
+test('recognizes an etcd data directory in its error message', async () => {
   const directory = await scratchDir()
   await mkdir(join(directory, 'member'))
   await expect(Database.open(directory)).rejects.toMatchObject({
@@ -80,7 +80,7 @@ test('a data directory of etcd is recognised', async () => {
   })
 })
 
-test('a LevelDB of somebody else is refused', async () => {
+test('refuses a LevelDB database that another program created', async () => {
   const directory = await scratchDir()
   const level = new ClassicLevel(join(directory, 'db'))
   await level.put('theirs', 'rows')
@@ -88,14 +88,14 @@ test('a LevelDB of somebody else is refused', async () => {
   await expect(Database.open(directory)).rejects.toMatchObject({ code: 'MUSTER_DATA_DIR_FOREIGN' })
 })
 
-test('what a fresh volume holds is no obstacle', async () => {
+test('accepts a directory that contains only lost+found and dotfiles', async () => {
   const directory = await scratchDir()
   await mkdir(join(directory, 'lost+found'))
   await writeFile(join(directory, '.keep'), '')
   await open(directory)
 })
 
-test('an attempt that ended before anything was stored is no obstacle', async () => {
+test('accepts an empty database left by an interrupted first start', async () => {
   const directory = await scratchDir()
   const level = new ClassicLevel(join(directory, 'db'))
   await level.open()
@@ -103,7 +103,7 @@ test('an attempt that ended before anything was stored is no obstacle', async ()
   await open(directory)
 })
 
-test('data of a newer format is refused, with both numbers', async () => {
+test('refuses a newer data format, and reports both format versions', async () => {
   const directory = await scratchDir()
   await (await open(directory)).close()
   const level = new ClassicLevel<Buffer, Buffer>(join(directory, 'db'), {
@@ -127,7 +127,7 @@ test('a path that is a file is refused', async () => {
   })
 })
 
-test('a directory that may not be written is refused', async () => {
+test('refuses a directory that is not writable', async () => {
   const directory = await scratchDir()
   await chmod(directory, 0o500)
   await expect(asPlainUser(directory, () => Database.open(directory))).rejects.toMatchObject({
@@ -135,7 +135,7 @@ test('a directory that may not be written is refused', async () => {
   })
 })
 
-test('a file in place of the database is named', async () => {
+test('reports the path when db is a file instead of a directory', async () => {
   const directory = await scratchDir()
   await writeFile(join(directory, 'db'), '')
   await expect(Database.open(directory)).rejects.toMatchObject({
@@ -144,7 +144,7 @@ test('a file in place of the database is named', async () => {
   })
 })
 
-test('a file that belongs to somebody else is named, with the way out', async () => {
+test('reports a file that the user cannot access, and suggests starting musterd as its owner', async () => {
   const directory = await scratchDir()
   await (await open(directory)).close()
   for (const name of ['CURRENT', 'LOCK']) {
@@ -157,7 +157,7 @@ test('a file that belongs to somebody else is named, with the way out', async ()
   }
 })
 
-test('where no MANIFEST of the checkpoint is left, the sentence names what is missing, and every table stays', async () => {
+test('reports the missing file and deletes no table when the checkpoint has no CURRENT or MANIFEST', async () => {
   const directory = await written()
   const folder = join(directory, KEYS)
   for (const name of await readdir(folder)) if (/^(CURRENT|MANIFEST)/.test(name)) await rm(join(folder, name))
@@ -174,8 +174,8 @@ describe.each([
   ['missing', (path: string) => rm(path)],
   ['naming a file that is not there', (path: string) => writeFile(path, 'MANIFEST-999999\n')],
   ['empty', (path: string) => truncate(path, 0)],
-])('CURRENT, %s, costs nothing', (_, damage) => {
-  test.each(['db', KEYS])('in %s', async (folder) => {
+])('a LevelDB CURRENT file that is %s', (_, damage) => {
+  test.each(['db', KEYS])('causes no data loss in %s', async (folder) => {
     const directory = await written()
     await damage(join(directory, folder, 'CURRENT'))
     const { disk, store } = await start(directory)
@@ -183,7 +183,7 @@ describe.each([
   })
 })
 
-describe('a table file that is not what was written', () => {
+describe('a corrupted table file', () => {
   const damages: Record<string, (path: string, size: number) => Promise<void>> = {
     'cut to nothing': (path) => truncate(path, 0),
     'cut to half': (path, size) => truncate(path, Math.floor(size / 2)),
@@ -191,7 +191,7 @@ describe('a table file that is not what was written', () => {
     missing: (path) => rm(path),
   }
 
-  test.each(Object.keys(damages))('%s: the sentence names the file and what may be missing', async (which) => {
+  test.each(Object.keys(damages))('is named in the error, with the data that may be lost (%s)', async (which) => {
     const directory = await written()
     const folder = join(directory, KEYS)
     for (const name of (await readdir(folder)).filter((file) => file.endsWith('.ldb'))) {
@@ -209,7 +209,7 @@ describe('a table file that is not what was written', () => {
   })
 })
 
-test('a disk that is closed refuses writes with the code of a failed disk', async () => {
+test('a write after close fails with MUSTER_DISK_FAILED', async () => {
   const rig = await start(await scratchDir())
   await rig.disk.close()
   await expect(rig.do(command.set('/a', '1'))).rejects.toMatchObject({ code: 'MUSTER_DISK_FAILED' })

@@ -1,7 +1,8 @@
 /**
- * The least of a member that a disk needs: it writes entries, applies them, and saves and trims when a test says so.
+ * A minimal stand-in for a member, for storage tests. It writes and applies entries, and it saves checkpoints and trims the log when the
+ * test calls for it.
  *
- * Owns: made-up entries and facts, and reading the whole history of a disk.
+ * Also provides fake entries and log metadata, and a helper that reads the whole event history from a disk.
  */
 import assert from 'node:assert'
 import { crc32 } from 'node:zlib'

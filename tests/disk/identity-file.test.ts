@@ -1,4 +1,4 @@
-/** What a member notes beside its database is read back whole, or known to be damaged. */
+/** Tests `cluster.json`, the identity file next to a member's database. It is either read back intact or detected as damaged. */
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -16,7 +16,7 @@ const NOTE: IdentityRecord = {
   members: [{ id: 'a1', name: 'a', peerURLs: ['http://127.0.0.1:1'], clientURLs: [] }],
 }
 
-test('a note is read as it was written; with any byte changed it is unreadable', async () => {
+test('reads the identity file back as written, and reports it as unreadable if any byte changes', async () => {
   const directory = await scratchDir()
   expect(await readIdentityFile(directory)).toBeUndefined()
   await writeIdentityFile(directory, NOTE)
@@ -33,7 +33,7 @@ test('a note is read as it was written; with any byte changed it is unreadable',
   }
 })
 
-test('the note of a running member follows its list of members', async () => {
+test('updates the identity file when a member is added', async () => {
   const directory = await scratchDir()
   const { raft, store } = bootstrap([{ name: 'a', peerUrls: ['http://127.0.0.1:1'] }], 'a', 'test', {})
   const roster = { data: singleMemberBindings('f1', raft.identity.memberId, 'd1') }

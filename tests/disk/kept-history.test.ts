@@ -1,4 +1,4 @@
-/** Changes of keys without a TTL outlast the window of the watchers: on the disk, over a restart and in a snapshot. */
+/** Tests that changes to keys without a TTL are retained beyond the watch history window: on disk, across a restart and in a snapshot. */
 import { expect, test } from 'vitest'
 import { readPastEvents } from '../../src/replica/requests/past-events.ts'
 import type { Command, TransactionChange } from '../../src/store/commands/command.ts'
@@ -33,7 +33,7 @@ async function settingsIn(
 
 const keysOf = (events: readonly Event[]): string[] => events.map(({ node }) => node.key)
 
-test('registrations push none out, whether it left the window before or after it was saved', async () => {
+test('changes to keys without a TTL stay in the history after many TTL writes, a restart and a snapshot', async () => {
   const files = new MemoryFiles()
   const rig = await begin(files)
   await rig.do(setting('/c/saved-first'))
@@ -67,7 +67,7 @@ test('registrations push none out, whether it left the window before or after it
   expect(store.history.clearedTo).toBe(rig.store.history.clearedTo)
 })
 
-test('the oldest go at half of the bytes of the window, and the newest stay without a gap', async () => {
+test('drops the oldest retained changes at half the history byte limit, and keeps the newest without gaps', async () => {
   const rig = await begin()
   const written: string[] = []
   for (let round = 0; round < 40; round++) {
@@ -83,7 +83,7 @@ test('the oldest go at half of the bytes of the window, and the newest stay with
   expect(kept.length).toBeLessThan(200)
 })
 
-test('one change for each checkpoint does not cost a file for each', async () => {
+test('does not create a history file per checkpoint when each checkpoint has one retained change', async () => {
   const rig = await begin()
   for (let round = 0; round < 60; round++) {
     await rig.do(setting(`/c/${round}`), ...beats(60))
@@ -114,7 +114,7 @@ async function withPurgedSecret(access?: Access) {
   return { files, rig }
 }
 
-test('a purged value leaves the disk when its last reader ends, with no further write', async () => {
+test('a purged value is erased from disk when the last history reader finishes, without another write', async () => {
   const { files, rig } = await withPurgedSecret()
   const hasSecret = () => [...files.files.values()].some((bytes) => bytes.includes('hunter2'))
   const readers = [rig.disk.pinHistory(), rig.disk.pinHistory()]
@@ -131,7 +131,7 @@ test('a purged value leaves the disk when its last reader ends, with no further 
 test.each([
   ['checkpoint', false],
   ['rewrite', true],
-])('a %s that fails keeps the history of the last one, also when a reader ends', async (_, isWhole) => {
+])('a failed %s keeps the history of the previous checkpoint, even after a reader finishes', async (_, isWhole) => {
   let isFailing = false
   const { files, rig } = await withPurgedSecret({
     async sync(land, path) {

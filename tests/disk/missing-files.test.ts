@@ -1,4 +1,7 @@
-/** Files that are gone, cut or older than the others, each of which looks sound by itself: nothing is founded over what is left. */
+/**
+ * Tests files that are missing, truncated or older than the rest, although each remaining file is valid by itself. The member must not
+ * bootstrap a new cluster over the remaining data.
+ */
 import { cp, mkdir, readdir, readFile, rename, rm, stat, truncate } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -126,7 +129,7 @@ const REFUSED: Readonly<Record<string, readonly [Fault, RegExp]>> = {
 }
 
 test.each(Object.entries(REFUSED))(
-  '%s is damage at every start, and nothing is changed',
+  'every start fails with MUSTER_DATA_DAMAGED and changes no file: %s',
   async (name, [fault, says]) => {
     const made = await copy()
     await fault(made)
@@ -158,7 +161,7 @@ const HARMLESS: Readonly<Record<string, Fault>> = {
     Promise.all((await filesOf(directory, 'lock database')).map((name) => rm(join(directory, name)))),
 }
 
-test.each(Object.entries(HARMLESS))('%s stops nobody', async (_, fault) => {
+test.each(Object.entries(HARMLESS))('the member still starts with all its data: %s', async (_, fault) => {
   const made = await copy()
   await fault(made)
   await using member = await LoneMember.start(made.directory, BOUNDS)
@@ -168,7 +171,7 @@ test.each(Object.entries(HARMLESS))('%s stops nobody', async (_, fault) => {
 test.each([
   ['it is missing', gone('manifest')],
   ['it is a folder', folderFor('manifest')],
-] as const)('a MANIFEST that changes behind the checks is damage, and named: %s', async (what, fault) => {
+] as const)('reports a MANIFEST that is damaged after the startup checks, with its path: %s', async (what, fault) => {
   const made = await copy()
   const { directory } = made
   const [file] = await filesOf(directory, 'manifest')
@@ -180,7 +183,7 @@ test.each([
   }
 })
 
-test('an empty database that was being founded when the power went is founded again', async () => {
+test('initializes an empty database again if a power cut interrupted its creation', async () => {
   const directory = await scratchDir()
   await (await Database.open(directory)).close()
   const folder = join(directory, 'db')

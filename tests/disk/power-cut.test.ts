@@ -1,7 +1,8 @@
 /**
- * What a power cut may leave of real files is never taken for damage: the files as they were synced, and of the last write any sectors.
+ * Tests that the state of real files after a power cut is never reported as damage. That state is all synced data, plus any subset of the
+ * sectors of the last write.
  *
- * `POWER_CUTS=1000` tries more of them than usual; a failure names its seed, `TEST_SEED=n` replays it.
+ * `POWER_CUTS=1000` runs more cases than the default. A failure prints its seed, and `TEST_SEED=n` replays it.
  */
 
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -57,7 +58,7 @@ function someValue({ below }: Chance): string {
   return ''.padEnd(below(10 ** (1 + below(5))), below(5) === 0 ? '\0' : `${below(1e9)} `)
 }
 
-test('a torn record or checkpoint is dropped, and everything before it is there', {
+test('drops a torn log record or checkpoint, and keeps all earlier data', {
   timeout: 60_000 + CUTS * 5_000,
 }, async () => {
   const random = chanceOf(SEED)

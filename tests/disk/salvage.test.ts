@@ -1,4 +1,7 @@
-/** What is made of damaged data: a key stays if its row, a past event or the log has a sound copy, and a deleted one stays deleted. */
+/**
+ * Tests salvaging damaged data. A key is recovered if its checkpoint row, a history event or the log has an intact copy. A deleted key
+ * stays deleted.
+ */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -42,20 +45,23 @@ async function salvaged(directory: string): Promise<ReadonlyMap<string, string>>
   return valuesOf(store)
 }
 
-test.each([256, 2000])('the history has the keys of a damaged block, with values of %i bytes', async (valueBytes) => {
-  const { directory, values, value } = await stopped({ logEntries: 16 }, valueBytes)
-  await flipIn(directory, 'table', value)
-  expect(await salvaged(directory)).toEqual(values)
-})
+test.each([256, 2000])(
+  'recovers the keys of a damaged block from the history, with values of %i bytes',
+  async (valueBytes) => {
+    const { directory, values, value } = await stopped({ logEntries: 16 }, valueBytes)
+    await flipIn(directory, 'table', value)
+    expect(await salvaged(directory)).toEqual(values)
+  },
+)
 
-test('the log has the keys of a damaged block', async () => {
+test('recovers the keys of a damaged block from the log', async () => {
   const { directory, values, value, remove } = await stopped()
   await flipIn(directory, 'table', value)
   await remove('history')
   expect(await salvaged(directory)).toEqual(values)
 })
 
-test('the log restores a write that passed its fence, and none that a revoked login sent', async () => {
+test('log replay restores an authorized write, but not a write that was rejected because its user was deleted', async () => {
   const directory = await scratchDir()
   const member = await LoneMember.start(directory)
   const change = (...puts) => member.do({ kind: 'auth', prevAuthIndex: member.store.auth.index, puts })
@@ -73,7 +79,7 @@ test('the log restores a write that passed its fence, and none that a revoked lo
   expect([...valuesOf(store).keys()]).toEqual(['/bo'])
 })
 
-test('a log that reaches back to the founding has every key of a checkpoint that is gone', async () => {
+test('recovers every key without a checkpoint if the log goes back to the cluster bootstrap', async () => {
   const { directory, values, remove } = await stopped()
   await remove('keys-2')
   // The index of the store went with the checkpoint, and a key that was posted is named by that index.
@@ -82,13 +88,13 @@ test('a log that reaches back to the founding has every key of a checkpoint that
   expect(unnumbered(await salvaged(directory))).toEqual(unnumbered(values))
 })
 
-test('the checkpoint has every key of a log that is gone', async () => {
+test('recovers every key from the checkpoint if the log is missing', async () => {
   const { directory, values, remove } = await stopped()
   await remove('wal')
   expect(await salvaged(directory)).toEqual(values)
 })
 
-test('without any other copy, the keys of a damaged block are lost, and no others', async () => {
+test('loses only the keys of the damaged block when no other copy exists', async () => {
   const { directory, values, value, remove } = await stopped({ logEntries: 16 })
   await flipIn(directory, 'table', value)
   await remove('history')
@@ -118,14 +124,14 @@ async function withHole() {
   return { before: member.store, remains: await readSalvageableData(directory) }
 }
 
-test('after a lost record every other write keeps its index and its outcome', async () => {
+test('after a lost log record, every other write keeps its index and its outcome', async () => {
   const { before, remains } = await withHole()
   const { store, doubtful } = mergeSalvageableData(remains, Date.now())
   expect(contentOf(store)).toEqual(contentOf(before).filter((line) => !line.startsWith('/lock')))
   expect(doubtful).toEqual([])
 })
 
-test('where an older log does not tell the outcomes, every key that differs is named', async () => {
+test('reports the keys that may be wrong after a lost record if the log has no recorded outcomes', async () => {
   const { before, remains } = await withHole()
   const { store, doubtful } = mergeSalvageableData({ ...remains, steps: new Map() }, Date.now())
   const [was, is] = [valuesOf(before), valuesOf(store)]

@@ -1,4 +1,4 @@
-/** Reading all rows from the files of a table shows what LevelDB itself would, whatever was written over, deleted and merged before. */
+/** Tests that scanning the LevelDB files directly returns the same rows as LevelDB, after any overwrites, deletes and compactions. */
 
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -78,7 +78,7 @@ const ROW: fc.Arbitrary<Row> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ type: fc.constant('del' as const), key: KEY.map(Buffer.from) }) },
 )
 
-test('a scan shows what LevelDB does', async () => {
+test('a direct scan of the files returns the same rows as LevelDB', async () => {
   const lives = fc.array(fc.array(fc.array(ROW, { maxLength: 40 }), { maxLength: 8 }), { minLength: 1, maxLength: 6 })
   await fc.assert(
     fc.asyncProperty(lives, async (batches) => {
@@ -89,7 +89,7 @@ test('a scan shows what LevelDB does', async () => {
   )
 })
 
-test('tables that were merged into deeper levels are read in the order of their keys', async () => {
+test('reads tables that were compacted into deeper levels in key order', async () => {
   const rowOf = (number: number): Row => {
     const key = Buffer.from(`n${number % 20_011}`)
     return number % 9 === 0 ? { type: 'del', key } : { type: 'put', key, value: Buffer.alloc(1000, `${number} `) }
@@ -101,7 +101,7 @@ test('tables that were merged into deeper levels are read in the order of their 
   expect(rows).toEqual(await viewed(directory))
 })
 
-test('a table that changed or went is no reason to leave out rows', async () => {
+test('fails with MUSTER_DATA_DAMAGED instead of skipping rows when a table file is corrupted or missing', async () => {
   const { directory, files } = await written([[[{ type: 'put', key: Buffer.from('na'), value: Buffer.from('1') }]], []])
   const [table = ''] = (await readdir(join(directory, FOLDER))).filter((name) => name.endsWith('.ldb'))
   const path = join(directory, FOLDER, table)
@@ -114,7 +114,7 @@ test('a table that changed or went is no reason to leave out rows', async () => 
   await expect(scanned(files)).rejects.toMatchObject(refusal)
 })
 
-test('what is no packed block is refused, and read no further than it goes', () => {
+test('Snappy decompression of random bytes returns the declared length or throws a FieldError', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       // A length that fits into memory, then anything.

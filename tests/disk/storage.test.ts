@@ -1,7 +1,8 @@
 /**
- * A storage under random appends, checkpoints, trims and snapshots, whose power is cut at any step: each start finds what a model has.
+ * Runs random appends, checkpoints, trims and snapshots against the storage, with a power cut at any step. After each restart the storage
+ * must match a model.
  *
- * `STORAGE_RUNS=1000` tries more seeds than usual; a failure names its seed, `TEST_SEED=n STORAGE_RUNS=1` replays it.
+ * `STORAGE_RUNS=1000` tries more seeds than the default. A failure prints its seed, and `TEST_SEED=n STORAGE_RUNS=1` replays it.
  */
 
 import assert from 'node:assert'
@@ -224,7 +225,7 @@ class Run {
   }
 }
 
-test('after each power cut the state, the log and the history are those of the model', {
+test('after each power cut, the state, the log and the history match the model', {
   timeout: 60_000 + RUNS * 2_000,
 }, async () => {
   const runs: Run['seen'][] = []

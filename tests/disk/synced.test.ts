@@ -1,4 +1,4 @@
-/** What the system is told, so that writes to a real disk survive a power cut. */
+/** Tests the sync calls and open flags that make writes to a real disk survive a power cut. */
 import { constants, fstatSync, statSync } from 'node:fs'
 import { type FileHandle, open, readdir, readFile, readlink, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -36,7 +36,7 @@ async function start(directory: string): Promise<DiskRig> {
   return DiskRig.on(disk)
 }
 
-test.runIf(process.platform === 'linux')('the log and the history are open so that each write is synced', async () => {
+test.runIf(process.platform === 'linux')('opens the log and history files with O_DSYNC', async () => {
   const directory = await realpath(await scratchDir())
   const rig = await start(directory)
   await rig.do(command.set('/a', '1'))
@@ -52,7 +52,7 @@ test.runIf(process.platform === 'linux')('the log and the history are open so th
   expect(flags).toEqual({ wal: constants.O_DSYNC, events: constants.O_DSYNC })
 })
 
-test('a new file is synced with its name and that of its new folder, before anything is appended', async () => {
+test('syncs a new file, its new directory and the parent directory before the first append', async () => {
   const directory = await scratchDir()
   const synced = await watchSyncs()
   await (await systemFiles(directory, '').openToAppend('wal/1', 0)).close()
@@ -60,7 +60,7 @@ test('a new file is synced with its name and that of its new folder, before anyt
   expect(synced.toSorted()).toEqual(inodes.toSorted())
 })
 
-test('a file is cut to its length, and appends go on there', async () => {
+test('truncates a file to the given length on open, and appends from there', async () => {
   const files = systemFiles(await scratchDir(), '')
   for (const [length, text] of [[0, 'whole, torn'] as const, [5, '!'] as const]) {
     const file = await files.openToAppend('wal/1', length)
@@ -71,7 +71,7 @@ test('a file is cut to its length, and appends go on there', async () => {
   expect((await files.readRanges('wal/1', [{ from: 4, length: 9 }])).map(String)).toEqual(['e!'])
 })
 
-test('a checkpoint is one batch that LevelDB is told to sync, and its folder is synced too', async () => {
+test('writes a checkpoint as one synced LevelDB batch, and syncs its directory', async () => {
   const directory = await scratchDir()
   const rig = await start(directory)
   const probe = new ClassicLevel(await scratchDir())
@@ -86,14 +86,14 @@ test('a checkpoint is one batch that LevelDB is told to sync, and its folder is 
   expect(synced).toContain(statSync(join(directory, 'db', 'store', 'keys-1')).ino)
 })
 
-test.each(['EPERM', 'EISDIR'])('Windows alone may answer the sync of a folder with %s', async (code) => {
+test.each(['EPERM', 'EISDIR'])('ignores %s from a directory sync on Windows only', async (code) => {
   const folder = await scratchDir()
   vi.spyOn(await handlePrototype(), 'sync').mockRejectedValue(Object.assign(new Error(code), { code }))
   await expect(syncFolder(folder, 'win32')).resolves.toBeUndefined()
   await expect(syncFolder(folder, 'linux')).rejects.toMatchObject({ code })
 })
 
-test('other failures to sync a folder count on Windows too', async () => {
+test('throws other directory sync errors on Windows too', async () => {
   const folder = await scratchDir()
   await expect(syncFolder(join(folder, 'none'), 'win32')).rejects.toMatchObject({ code: 'ENOENT' })
   vi.spyOn(await handlePrototype(), 'sync').mockRejectedValue(Object.assign(new Error('EIO'), { code: 'EIO' }))

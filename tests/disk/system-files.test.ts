@@ -1,4 +1,4 @@
-/** What the storage takes for granted of real files, and the simulator copies. */
+/** Tests behaviour of real files that the storage relies on and that the simulator imitates. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -6,7 +6,7 @@ import { NODE, ROOT } from '../support/child.ts'
 import { MemoryFiles } from '../support/memory-files.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
-test('after an append that the system cuts short, the next one writes at the same place', async () => {
+test('after a partial append fails, the next append to a real file starts at the same offset', async () => {
   const folder = await scratchDir()
   const program = `
     const { systemFiles } = await import(${JSON.stringify(join(ROOT, 'src/disk/system-files.ts'))})
@@ -21,7 +21,7 @@ test('after an append that the system cuts short, the next one writes at the sam
   expect(await readFile(join(folder, 'events'), 'latin1')).toMatch(/^first second-+$/)
 })
 
-test('a simulated file does the same', async () => {
+test('after an append fails, the next append to a simulated file starts at the same offset', async () => {
   const disk = new MemoryFiles()
   let appends = 0
   const sync = async (land) => (++appends === 2 ? Promise.reject(new Error('refused')) : land())

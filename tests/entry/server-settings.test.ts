@@ -1,10 +1,10 @@
-/** The cluster token of an embedded server, from which its founders derive their ids. */
+/** Tests the cluster token of an embedded server, from which the initial members derive their ids. */
 import { expect, test } from 'vitest'
 import { serverConfig } from '../../src/entry/server-settings.ts'
 
 const tokenOf = (options) => serverConfig(options, 'data', { client: 1, peer: 2 }).initialClusterToken
 
-test('a server that is alone gets a token of its own', () => {
+test('a standalone server gets a unique cluster token', () => {
   expect(tokenOf({})).not.toBe(tokenOf({}))
 })
 
@@ -12,6 +12,6 @@ test.each([
   { initialCluster: { a: 'http://10.0.0.1:2', b: 'http://10.0.0.2:2' } },
   { discovery: 'http://discovery.example/cluster' },
   { discoverySrv: 'cluster.example' },
-])('founders that find each other by %j get the same token', (options) => {
+])('initial members that find each other through %j get the same cluster token', (options) => {
   expect(tokenOf({ ...options, name: 'a' })).toBe(tokenOf({ ...options, name: 'b' }))
 })

@@ -1,4 +1,4 @@
-/** An embedded member serves like any other, lives as its options say, and leaves nothing behind. */
+/** Tests the embedded server. It serves like any other member, follows its lifecycle options, and leaves no resources behind. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { existsSync } from 'node:fs'
 import { createServer } from 'node:net'
@@ -28,8 +28,8 @@ const handlers = () => SIGNALS.flatMap((signal) => process.listeners(signal))
 /** Before any server: a handler that all servers share would hide among those of earlier tests. */
 const HANDLERS_AT_FIRST = handlers()
 
-describe('one server', () => {
-  test('serves the keys API on a free port of loopback, and a client of it works at once', async () => {
+describe('an embedded server', () => {
+  test('serves the keys API on a free loopback port, and provides a ready-to-use client', async () => {
     const { url, clientUrls, memberId, client } = await bound(await server())
     expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+$/)
     expect(clientUrls).toEqual([url])
@@ -39,7 +39,7 @@ describe('one server', () => {
     expect(answer.node.value).toBe('hello')
   })
 
-  test('is asked by its own clients without TCP, and without knowing its certificate', async () => {
+  test('serves its in-process clients without TCP, and without them trusting its certificate', async () => {
     const started = await server({ autoTls: true })
     expect(started.url).toMatch(/^https:/)
     let dialled = 0
@@ -63,7 +63,7 @@ describe('one server', () => {
     expect(dialled).toBe(1)
   })
 
-  test('its own clients count as connections, and hear that there are too many', async () => {
+  test('counts in-process clients toward maxConnections, and rejects extra ones with a retriable error', async () => {
     const started = await server({ maxConnections: 1 })
     const [one, other] = [started.client(), started.client()]
     await one.set('/a', '1')
@@ -74,7 +74,7 @@ describe('one server', () => {
     })
   })
 
-  test('stops while its own clients wait, and says so to them', async () => {
+  test('ends pending watches and closes its in-process clients when it stops', async () => {
     const started = await server()
     const client = started.client()
     const waiting = firstOf(client.watch('/never'))
@@ -84,13 +84,13 @@ describe('one server', () => {
     await expect(client.get('/a')).rejects.toMatchObject({ code: 'MUSTER_CLIENT_CLOSED' })
   })
 
-  test('shows its true client URL among the members, which is where clients look for others', async () => {
+  test('advertises its actual client URL in /v2/members', async () => {
     const { url } = await server()
     const { members } = (await (await fetch(`${url}/v2/members`)).json()) as { members: { clientURLs: string[] }[] }
     expect(members.map((member) => member.clientURLs)).toEqual([[url]])
   })
 
-  test('without a data directory its folder goes when it stops; with one its keys are there again', async () => {
+  test('deletes its temporary directory on stop, and keeps keys across restarts when dataDir is set', async () => {
     const passing = await server()
     expect(existsSync(passing.dataDir)).toBe(true)
     await passing.stop()
@@ -105,7 +105,7 @@ describe('one server', () => {
     expect(second.clusterId).toBe(first.clusterId)
   })
 
-  test('takes the options of musterd by their names, and refuses what is none or out of bounds', async () => {
+  test("accepts musterd's options by name, and rejects unknown or out-of-range options", async () => {
     const { url } = await server({ maxRequestBytes: 16_777_216, legacyEndpoints: true, heartbeatIntervalMs: 50 })
     const put = (bytes: number) => {
       return fetch(`${url}/v2/keys/a`, { method: 'PUT', body: new URLSearchParams({ value: 'x'.repeat(bytes) }) })
@@ -117,7 +117,7 @@ describe('one server', () => {
     await expect(startServer({ colour: 'red' } as ServerOptions)).rejects.toThrow('"colour" is not an option')
   })
 
-  test('a port that is taken is an error with a code, and leaves nothing of the attempt', async () => {
+  test('fails with MUSTER_LISTEN_FAILED when the port is in use, and leaks no handles', async () => {
     const holder = createServer()
     const port = await new Promise<number>((done) => {
       holder.listen(0, '127.0.0.1', () => done((holder.address() as { port: number }).port))
@@ -130,7 +130,7 @@ describe('one server', () => {
     await eventually('no handle more than before', () => sameHandles(before))
   })
 
-  test('logs to the logger that it is given, whose level stays its own', async () => {
+  test("logs to the given logger, and never changes that logger's level", async () => {
     const lines: string[] = []
     const logger = pino({ level: 'info' }, { write: (line: string) => void lines.push(line) })
     const { url } = await server({ name: 'chatty', logger })
@@ -142,7 +142,7 @@ describe('one server', () => {
     expect(said).toMatchObject({ level: 30, to: 'debug' })
   })
 
-  test('its signal keeps it from starting, or stops it', async () => {
+  test('cancels its startup or stops when its abort signal fires', async () => {
     const reason = new Error('enough')
     await expect(startServer({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
     const alone = new AbortController()
@@ -160,7 +160,7 @@ describe('one server', () => {
     expect(existsSync(running.dataDir)).toBe(false)
   })
 
-  test('is stopped by leaving the block that holds it', async () => {
+  test('stops at the end of an `await using` block', async () => {
     let url: string
     {
       await using held = await startServer({ port: await freePort() })
@@ -169,7 +169,7 @@ describe('one server', () => {
     await expect(fetch(url)).rejects.toThrow()
   })
 
-  test('two do not count for each other', async () => {
+  test('does not share metrics or a cluster id with another server in the same process', async () => {
     const [one, other] = await Promise.all([server(), server()])
     await one.client().set('/a', '1')
     const metrics = async (url: string): Promise<string> => (await fetch(`${url}/metrics`)).text()
@@ -179,7 +179,7 @@ describe('one server', () => {
   })
 })
 
-test('three in one process form a cluster, which goes on when the leader stops', async () => {
+test('three embedded servers in one process form a cluster that survives stopping the leader', async () => {
   const names = ['a', 'b', 'c']
   const ports = await Promise.all(names.map(() => freePort()))
   const initialCluster = Object.fromEntries(names.map((name, at) => [name, `http://127.0.0.1:${ports[at]}`]))
@@ -197,7 +197,7 @@ test('three in one process form a cluster, which goes on when the leader stops',
   expect((await rest[1]?.client().get('/later', { quorum: true }))?.node.value).toBe('by two')
 })
 
-test('20 started and stopped in one process leave no handle, no folder, no listener and no signal handler', async () => {
+test('starting and stopping 20 servers leaks no handles, directories, listeners or signal handlers', async () => {
   await (await startServer()).stop()
   const before = openHandles()
   const folders: string[] = []

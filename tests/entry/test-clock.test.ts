@@ -1,4 +1,4 @@
-/** Keys of an embedded server fall due when a test lets time pass, on all members, and nothing else is moved by it. */
+/** Tests that advancing the test clock expires keys on all members of an embedded cluster, and affects nothing else. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import {
   type EmbeddedServer,
@@ -37,8 +37,8 @@ async function termOf({ url }: EmbeddedServer): Promise<number> {
   return Number((await fetch(`${url}/v2/keys/`)).headers.get('x-raft-term'))
 }
 
-describe('time that a test lets pass', () => {
-  test('makes keys fall due at once, tells watchers, and is shown by what remains', async () => {
+describe('advancing the test clock', () => {
+  test('expires keys immediately, notifies watchers, and reduces remaining TTLs', async () => {
     const clock = testClock()
     const started = await server({ clock })
     const client = started.client()
@@ -59,7 +59,7 @@ describe('time that a test lets pass', () => {
     }
   })
 
-  test('moves what keys set afterwards show as their expiration, and no term', async () => {
+  test('shifts the expiration time of keys set afterwards, and does not change the Raft term', async () => {
     const clock = testClock()
     const started = await server({ clock })
     const term = await termOf(started)
@@ -73,7 +73,7 @@ describe('time that a test lets pass', () => {
     expect(await termOf(started)).toBe(term)
   })
 
-  test('passes for every member, before and after the leader is gone', async () => {
+  test('expires keys on every member, before and after the leader stops', async () => {
     const clock = testClock()
     const servers = await three(clock)
     const [first] = servers as [EmbeddedServer]
@@ -97,7 +97,7 @@ describe('time that a test lets pass', () => {
     for (const one of others) expect(await ttlAt(one, '/later')).toBeUndefined()
   })
 
-  test('passes for two clusters that share it, by as much', async () => {
+  test('advances two clusters that share the clock by the same amount', async () => {
     const clock = testClock()
     const one = await server({ clock })
     await one.client().set('/k', 'x', { ttl: 600 })
@@ -110,7 +110,7 @@ describe('time that a test lets pass', () => {
     expect(await ttlAt(other, '/k')).toBeLessThanOrEqual(300)
   })
 
-  test('passes one stretch after the other when several are asked for', async () => {
+  test('applies concurrent calls one after another', async () => {
     const clock = testClock()
     const started = await server({ clock })
     await started.client().set('/k', 'x', { ttl: 100 })
@@ -120,7 +120,7 @@ describe('time that a test lets pass', () => {
     expect(await ttlAt(started, '/k')).toBeUndefined()
   })
 
-  test('does not pass without a server, by a number that is none, for a clock of another make, or after its signal', async () => {
+  test('fails with no running server, an invalid duration, a custom clock object or an aborted signal', async () => {
     const clock = testClock()
     await expect(clock.advance(DAY_MS)).rejects.toThrow('only while a server runs')
     await expect(startServer({ clock: { advance: async () => {} } })).rejects.toThrow(RangeError)

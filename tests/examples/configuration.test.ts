@@ -1,4 +1,4 @@
-/** The example with a file of settings: as its README says, and with 200 changes while leaders are killed. */
+/** Tests the example with a settings file, both as its README describes and with 200 changes while leaders are killed. */
 import { appendFile, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-/** What the examples' files say, where running them takes more than a test has. */
+/** Static checks of the example files, for examples that cannot run in the test environment. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -16,7 +16,7 @@ interface ComposeService {
   readonly depends_on?: Readonly<Record<string, unknown>>
 }
 
-test('every example has a README, and the list names all of them', () => {
+test('every example has a README and is listed in examples/README.md', () => {
   const list = readFileSync(join(EXAMPLES, 'README.md'), 'utf8')
   const folders = readdirSync(EXAMPLES, { withFileTypes: true }).filter((entry) => entry.isDirectory())
   const named = [...list.matchAll(/\]\(([\w-]+)\/README\.md\)/g)].map(([, name]) => name)
@@ -24,7 +24,7 @@ test('every example has a README, and the list names all of them', () => {
   expect(named.filter((name) => !existsSync(join(EXAMPLES, `${name}`, 'README.md')))).toEqual([])
 })
 
-test('compose: three members, two instances and an ambassador that know each other', () => {
+test('compose: defines three members, two web instances and an ambassador with consistent settings', () => {
   const text = readFileSync(join(EXAMPLES, 'compose/compose.yaml'), 'utf8')
   const { services } = parse(text, { merge: true }) as { readonly services: Readonly<Record<string, ComposeService>> }
   expect(Object.keys(services)).toEqual(['m1', 'm2', 'm3', 'web', 'ambassador'])
@@ -49,7 +49,7 @@ test('compose: three members, two instances and an ambassador that know each oth
   expect(services['ambassador']?.entrypoint).toContain(`${service}=0.0.0.0:8080`)
 })
 
-test('systemd: the unit believes systemd-notify, and grants the capability for port 53', () => {
+test('systemd: the unit accepts systemd-notify messages and grants the capability to bind port 53', () => {
   const lines = readFileSync(join(EXAMPLES, 'systemd/musterd.service'), 'utf8').split('\n')
   expect(lines).toContain('NotifyAccess=all')
   // The first only permits it. A user other than root gets it by the second.

@@ -1,4 +1,4 @@
-/** The manifests are what kubectl takes them for, field by field. It needs no cluster for that. */
+/** Validates every field of the manifests with kubectl. This needs no Kubernetes cluster. */
 import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -36,7 +36,7 @@ async function asKubernetesHasIt(manifest: Manifest): Promise<unknown> {
   return kubectl('set', what, value, '--local', '--filename', file, '--output', 'json')
 }
 
-test('kubectl knows every field', async () => {
+test('kubectl recognizes every field in the manifests', async () => {
   for (const manifest of [...manifests('muster.yaml'), ...manifests('backup.yaml')]) {
     if (manifest.kind === 'StatefulSet' || manifest.kind === 'Service') {
       expect(await asKubernetesHasIt(manifest)).toMatchObject(manifest)
@@ -50,7 +50,7 @@ test('kubectl knows every field', async () => {
   }
 })
 
-test('the services, the disruption budget and the list of members belong to the StatefulSet', () => {
+test('the Services, the PodDisruptionBudget and the member list match the StatefulSet', () => {
   const all = manifests('muster.yaml')
   const of = (kind: string): Manifest => all.find((one) => one.kind === kind) as Manifest
   const { spec } = of('StatefulSet') as unknown as {
@@ -74,7 +74,7 @@ test('the services, the disruption budget and the list of members belong to the 
   expect(JSON.stringify(spec)).toContain(JSON.stringify(members.join()))
 })
 
-test('the patch for a restore fills the same members', async () => {
+test('the restore patch is valid, and its init container uses the same environment as the member', async () => {
   const [set] = manifests('muster.yaml').filter(({ kind }) => kind === 'StatefulSet')
   const file = join(await scratchDir(), 'set.json')
   await writeFile(file, JSON.stringify(set))

@@ -1,4 +1,4 @@
-/** The examples that need nothing but Node.js or Python, as their READMEs say. */
+/** Runs the examples that need only Node.js or Python, following their READMEs. */
 import { expect, test } from 'vitest'
 import { MusterClient } from '../../src/entry/client.ts'
 import { eventually } from '../support/eventually.ts'
@@ -6,7 +6,7 @@ import { openExample } from '../support/example.ts'
 
 const READY = /^musterd is ready: /m
 
-test('config-reload: one process has each new setting, and none that would break its file', async () => {
+test('config-reload: the program picks up valid changes without restarting and never sees an invalid one', async () => {
   const { blocks, start, run } = await openExample('config-reload')
   expect(blocks, 'run the new block here').toHaveLength(5)
   const [store = '', program = '', change = '', spoil = '', mend = ''] = blocks
@@ -22,7 +22,7 @@ test('config-reload: one process has each new setting, and none that would break
   expect(running.stdout).not.toContain('not a number')
 })
 
-test('node-service: greeters are called as they come and go, and the store may stop', async () => {
+test('node-service: the caller tracks instances as they start and stop, and survives a store outage', async () => {
   const { blocks, start, run } = await openExample('node-service')
   expect(blocks, 'run the new block here').toHaveLength(4)
   const [store = '', caller = '', greeter = '', discover = ''] = blocks
@@ -50,7 +50,7 @@ test('node-service: greeters are called as they come and go, and the store may s
   expect((await calling.exited).code).toBe(0)
 })
 
-test('python-watch: the program registers, follows changes, and reads again after error 401', async () => {
+test('python-watch: the program registers, follows changes and re-reads the keys after etcd error 401', async () => {
   const { blocks, start, run, map } = await openExample('python-watch')
   expect(blocks, 'run the new block here').toHaveLength(3)
   const [store = '', program = '', add = ''] = blocks

@@ -1,6 +1,6 @@
 /**
- * The examples with nginx and HAProxy, as their READMEs say, under load: no request fails while instances are added, drained and
- * removed in order, and at most those under way when one is killed.
+ * Runs the nginx and HAProxy examples under load, following their READMEs. No request may fail while instances are added, drained or
+ * stopped gracefully. When an instance is killed, only in-flight requests may fail.
  */
 import { expect, test } from 'vitest'
 import { eventually } from '../support/eventually.ts'
@@ -15,7 +15,7 @@ const ENOUGH = 200
 
 for (const proxy of ['nginx', 'haproxy'] as const) {
   test.skipIf(!isInstalled(proxy))(
-    `${proxy}, which has to be installed: no request fails while backends come and go`,
+    `${proxy}: no request fails while backends are added, drained and stopped (skipped if not installed)`,
     async () => {
       const { blocks, start, run } = await openExample(proxy)
       const [store = '', render = '', first = '', ask = '', second = '', drain = ''] = blocks

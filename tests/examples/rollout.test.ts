@@ -1,4 +1,4 @@
-/** The example with ten copies behind nginx: as its README says, under steady requests, while leaders are killed. */
+/** Runs the example with ten instances behind nginx, following its README, under steady load and while leaders are killed. */
 import { expect, onTestFinished, test } from 'vitest'
 import { planThree } from '../support/comebacks.ts'
 import { eventually, NEVER_MS } from '../support/eventually.ts'
@@ -6,7 +6,7 @@ import { openExample } from '../support/example.ts'
 import { isInstalled } from '../support/installed.ts'
 
 test.skipIf(!isInstalled('nginx'))(
-  'with nginx, which has to be installed: a good change reaches all, a bad one reaches one, and no request fails',
+  'a good change reaches all instances, a bad one only the canary, and no request fails (requires nginx)',
   async () => {
     const { cluster, start: startMembers } = await planThree()
     await startMembers()

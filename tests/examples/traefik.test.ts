@@ -1,4 +1,4 @@
-/** The example with Traefik and Prometheus, as its README says, under load: an instance stops, one is drained, the leader dies. */
+/** Runs the Traefik and Prometheus example under load, following its README. One instance stops, one is drained and the leader is killed. */
 import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { openConsole } from '../support/browser.ts'
@@ -14,7 +14,7 @@ const SOME = 24
 const hasAll = ['traefik', 'chromium'].every(isInstalled) && hasPrometheusForConsul() && existsSync('dist/console')
 
 test.skipIf(!hasAll)(
-  'no request is lost, and both programs follow (skipped without them, Chromium or a build)',
+  'Traefik and Prometheus track instance changes and no request fails (requires both, Chromium and a build)',
   async () => {
     const { blocks, start, run, map } = await openExample('traefik')
     expect(blocks, 'run the new block here').toHaveLength(11)

@@ -1,7 +1,7 @@
 /**
- * One request to one member, with a time limit, and what is known of its fate afterwards.
+ * Sends one request to one member with a timeout, and classifies its outcome as known or unknown.
  *
- * Owns: the sorting of answers into known and unknown fates. Leaves to others: what an answer means for a history.
+ * Other files decide what a response means for a history.
  */
 import { Agent, request } from 'undici'
 import { type Answer, isRefused, keyUrl, type Parameters } from '../support/keys-client.ts'

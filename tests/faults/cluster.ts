@@ -1,7 +1,7 @@
 /**
- * Members and the network between them, and what makes them whole again.
+ * The members under test and the network between them.
  *
- * Owns: starting, healing, finding the leader, comparing digests. Leaves to others: what goes wrong and what clients do.
+ * Starts the cluster, heals faults, finds the leader and compares digests. Faults and client workloads are in other files.
  */
 import { request } from 'undici'
 import { eventually } from '../support/eventually.ts'

@@ -1,8 +1,8 @@
 /**
- * Real members under real faults, for FAULTS_SECONDS in all. See README.md.
+ * Runs real members under real faults, for FAULTS_SECONDS in total. See README.md.
  *
- * Owns: the private namespaces (network, processes, mounts) in which a run lives. When its first process ends, however that
- * comes, the kernel ends all others and takes away every device and mount, so nothing is left to clear up.
+ * Each run has private network, process and mount namespaces. When its first process exits for any reason, the kernel kills the other
+ * processes and removes every device and mount, so no cleanup is needed.
  */
 
 import { join } from 'node:path'
@@ -29,7 +29,7 @@ const PRIVATE = [
 const passedOn = Object.fromEntries(Object.entries(process.env).filter(([name]) => name.startsWith('FAULTS_')))
 
 test.for(runs)(
-  'every promise is kept: TEST_SEED=$seed FAULTS_SECONDS=$seconds .ci/soak faults',
+  'all guarantees hold under faults (replay: TEST_SEED=$seed FAULTS_SECONDS=$seconds .ci/soak faults)',
   { timeout: RUN_SECONDS_MAX * 1000 + REST_MS_MAX },
   async ({ seed, seconds }) => {
     const run = startChild('setpriv', [...PRIVATE, NODE, join(import.meta.dirname, 'run.ts')], {

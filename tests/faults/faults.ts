@@ -1,7 +1,7 @@
 /**
- * What can go wrong, by name, and the draw of one.
+ * The named faults from which a run picks at random.
  *
- * Owns: how each fault begins. All end the same way, with `Cluster.heal`.
+ * Defines how each fault starts. `Cluster.heal` ends all of them.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Prng } from '../sim/prng.ts'

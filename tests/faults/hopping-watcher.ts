@@ -1,7 +1,7 @@
 /**
- * A watcher that never stays: every moment it goes on at another member, from the index after the last event that it saw.
+ * A watcher that keeps switching members, and resumes from the index after the last event that it received.
  *
- * Owns: where it asks and for how long. Leaves to others: what it should have seen.
+ * Chooses which member to watch and for how long. Other files check which events it should have received.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Prng } from '../sim/prng.ts'

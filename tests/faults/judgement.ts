@@ -1,7 +1,7 @@
 /**
- * The end of a round, and of a run: what clients were promised is compared with what is there.
+ * The checks at the end of a round and of a run, which compare the guarantees given to clients with the actual state.
  *
- * Owns: the last reads, and the comparison of watchers with all that anybody saw.
+ * Makes the final reads, and compares the events of the watchers with everything that any client observed.
  */
 import { eventually } from '../support/eventually.ts'
 import { ask } from './ask.ts'

@@ -1,8 +1,8 @@
 /**
- * All that clients did with one key and were told about it, as operations on its value.
+ * Records all client requests and responses for one key, as operations on its value.
  *
- * Owns: what each answer says of the state before and after. Every answer of the v2 API names the value that it found, so a
- * history leaves little to guess.
+ * Derives the state before and after each operation from its response. Every response of the v2 API includes the value that the request
+ * found, so a history has little ambiguity.
  */
 import type { AnswerBody, Asked } from './ask.ts'
 import { checkLinearizable, type Operation, type State, type Verdict } from './linearizable.ts'

@@ -1,4 +1,4 @@
-/** The checks that need no search find each kind of broken promise, and nothing where all were kept. */
+/** Tests that the ledger's consistency checks find each kind of violation, and report nothing for a correct history. */
 import { beforeEach, expect, test, vi } from 'vitest'
 import { Ledger } from './ledger.ts'
 
@@ -9,7 +9,7 @@ beforeEach(() => {
   for (const value of ['a', 'b']) ledger.writing('/d/k', value)
 })
 
-test('one change has one index, whoever sees it', () => {
+test('accepts the same change at the same index from several clients', () => {
   ledger.saw('a writer', '/d/k', 'a', 5)
   ledger.saw('a watcher', '/d/k', 'a', 5)
   ledger.saw('a reader', '/d/k', null, 7)
@@ -50,12 +50,12 @@ test.for<[name: string, breakPromise: (ledger: Ledger) => void]>([
       it.read('a reader', 4, it.answeredIndex)
     },
   ],
-])('finds %s', ([, breakPromise]) => {
+])('reports a violation for %s', ([, breakPromise]) => {
   breakPromise(ledger)
   expect(ledger.problems).toHaveLength(1)
 })
 
-test('requests that overlap may take effect in either order', () => {
+test('accepts overlapping requests that take effect in either order', () => {
   const before = ledger.answeredIndex
   ledger.wrote('a writer', 5, before)
   ledger.wrote('another', 4, before)

@@ -1,8 +1,9 @@
 /**
- * What clients saw so far, of all keys: which change has which store index, and how far the store must be by now.
+ * Records what clients have observed across all keys: the store index of each change, and the index that the store must have reached.
  *
- * Owns: the checks that need no search. One index is one change, whoever tells of it. A write that begins after another was
- * answered has a greater index, and a quorum read that begins then shows that index at least. Also owns the list of problems.
+ * Runs the checks that need no linearizability search. An index identifies one change, whichever client reports it. A write that starts
+ * after another was acknowledged has a higher index, and a quorum read that starts then returns at least the acknowledged index. Also
+ * collects the list of violations.
  */
 export class Ledger {
   /** What was promised and not kept. A run without any has passed. */

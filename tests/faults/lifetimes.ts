@@ -1,8 +1,8 @@
 /**
- * Keys that live for a time: those whose owner refreshes them stay, the others go.
+ * Checks keys with a TTL: refreshed keys must stay, and the others must expire.
  *
- * Owns: both kinds of owners, and the judgement by this process's monotonic clock. A key set for T seconds may go T seconds after
- * the request was sent, and no sooner, whatever wall clocks say.
+ * Contains the clients for both kinds of keys, and measures time with this process's monotonic clock. A key with a TTL of T seconds may
+ * expire no sooner than T seconds after the request was sent, regardless of wall clocks.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Prng } from '../sim/prng.ts'

@@ -1,4 +1,4 @@
-/** The checker finds an order where there is one, and says so where there is none. */
+/** Tests that the linearizability checker finds a valid order if one exists, and reports a violation otherwise. */
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -23,7 +23,7 @@ test.for<[name: string, operations: readonly Operation[]]>([
   ['writes at once take effect in either order', [write(0, 9, 'a'), write(0, 9, 'b'), read(10, 11, 'a')]],
   ['a write of unknown fate never happened', [write(0, NEVER, 'a'), read(5, 6, null)]],
   ['a write of unknown fate happened late', [write(0, NEVER, 'a'), read(5, 6, null), read(7, 8, 'a')]],
-])('right: %s', ([, operations]) => {
+])('accepts a linearizable history: %s', ([, operations]) => {
   expect(checkLinearizable(operations)).toEqual({ is: 'linearizable' })
 })
 
@@ -37,14 +37,14 @@ test.for<[name: string, operations: readonly Operation[]]>([
     'a write of unknown fate that happened twice',
     [write(0, NEVER, 'a'), read(1, 2, 'a'), write(3, 4, 'b'), read(5, 6, 'a')],
   ],
-])('wrong: %s', ([, operations]) => {
+])('rejects a non-linearizable history: %s', ([, operations]) => {
   expect(checkLinearizable(operations)).toMatchObject({
     is: 'wrong',
     at: operations.at(-1)?.text.startsWith('read') ? operations.at(-1) : operations[0],
   })
 })
 
-test('says so when there are too many possibilities', () => {
+test('returns "undecided" when the search exceeds its limit', () => {
   const many = Array.from({ length: 20 }, (_, n) => write(0, 100, `v${n}`))
   expect(checkLinearizable([...many, read(0, 100, 'v3')], null, 1_000)).toEqual({ is: 'undecided' })
 })
@@ -62,11 +62,11 @@ const histories = fc
     })
   })
 
-test('an order is found for whatever had one', () => {
+test('accepts random histories that are linearizable by construction', () => {
   fc.assert(fc.property(histories, (operations) => checkLinearizable(operations).is === 'linearizable'))
 })
 
-test('it agrees with a search through all orders', () => {
+test('agrees with a brute-force search through all orders', () => {
   const odd = fc.tuple(histories, fc.nat(), fc.nat()).map(([operations, from, to]) => {
     // One read tells what another operation left: sometimes possible, sometimes not.
     const changed = [...operations]
@@ -117,7 +117,7 @@ const changed = (value: string | undefined, before?: string): AnswerBody => ({
 })
 const error = (errorCode: number, cause: string): AnswerBody => ({ errorCode, message: '', cause, index: 1 })
 
-test('answers of the keys API are taken at their word', () => {
+test('accepts a consistent history built from keys API responses', () => {
   const right = historyOf([
     [{ is: 'read' }, error(100, '/k')],
     [{ is: 'write', value: 'a' }, changed('a')],
@@ -151,11 +151,11 @@ test.for<[name: string, steps: Parameters<typeof historyOf>[0]]>([
       [{ is: 'read' }, node('b')],
     ],
   ],
-])('wrong: %s', ([, steps]) => {
+])('rejects a keys API history with %s', ([, steps]) => {
   expect(historyOf(steps).check().is).toBe('wrong')
 })
 
-test('an answer that does not fit the request is told', () => {
+test('rejects a response that does not match its request', () => {
   const asked = (body: AnswerBody): Asked => ({
     calledMs: 0,
     returnedMs: 1,

@@ -1,8 +1,8 @@
 /**
- * Whether a history of operations could have happened one at a time, each at some moment between its call and its return.
+ * Checks whether a history is linearizable: whether its operations could have happened one at a time, each between its call and its return.
  *
- * Owns: the search, after Wing and Gong, with what Lowe added: an operation takes effect no earlier than somebody's return asks for
- * it, and no state is looked at twice. Knows nothing of keys: operations say what they do to a state.
+ * Uses the search of Wing and Gong with Lowe's optimizations: an operation is linearized only when a return requires it, and no state is
+ * visited twice. The checker is independent of keys, because each operation defines its own effect on the state.
  */
 
 /** `null` is a state like any other: what is not there. */

@@ -1,7 +1,7 @@
 /**
- * One member: a real `musterd` in its own network namespace, on a small disk of its own, with a wall clock that can be set.
+ * One member: a real `musterd` in its own network namespace, with its own small disk and an adjustable wall clock.
  *
- * Owns: its process and lives, its disk, its clock. Leaves to others: when something happens to them.
+ * Controls the process and its restarts, the disk and the clock. Other files decide when faults happen.
  */
 
 import { execFileSync } from 'node:child_process'

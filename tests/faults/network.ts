@@ -1,8 +1,8 @@
 /**
- * A network for members, each in a namespace of its own, with wires that can be cut, slowed down and made to lose frames.
+ * A network in which each member has its own namespace, and whose links can be cut, delayed or made to drop frames.
  *
- * Owns: namespaces, devices, the switch process, and the state of every wire. Runs inside the private namespaces that
- * `faults.test.ts` makes: all of it vanishes with them, however the run ends.
+ * Manages the namespaces, the devices, the switch process and the state of every link. Runs inside the private namespaces that
+ * `faults.long.test.ts` creates, so everything is removed with them however the run ends.
  */
 import { type ChildProcess, execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,7 +1,7 @@
 /**
- * Reads that ask nobody but the member itself. They may be old, but one process never shows something older than it showed before.
+ * Checks local (non-quorum) reads. They may be stale, but a process must never return older data than it returned before.
  *
- * Owns: one reader for each member, and what it saw of each key.
+ * Runs one reader per member, and records what that reader saw of each key.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Prng } from '../sim/prng.ts'

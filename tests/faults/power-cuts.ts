@@ -1,8 +1,8 @@
 /**
- * A member whose power is cut at any moment starts again without an alarm, and has every write that it acknowledged.
+ * Checks that a member restarts without an alarm after a power cut at any moment, and has every write that it acknowledged.
  *
- * Owns: an ext4 in an image file, the writers and what they were told, and the cuts. A cut shuts the file system down without a flush,
- * so all that was not synced is lost. Leaves to others: clearing up (`power-cuts.sh`, which starts this).
+ * Sets up ext4 in an image file, runs the writers, records their acknowledgements, and simulates the power cuts. A cut shuts the file
+ * system down without a flush, so all unsynced data is lost. `power-cuts.sh` starts this program and cleans up afterwards.
  */
 
 import assert from 'node:assert/strict'

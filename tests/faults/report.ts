@@ -1,4 +1,4 @@
-/** What a run was made of: faults of each kind, operations, unknown fates, and how long nobody could write. Owns the sums. */
+/** Summarizes a run: the faults of each kind, the operations, the unknown outcomes, and how long writes were unavailable. */
 
 export interface Round {
   /** The fault, or the faults that overlapped. */

@@ -1,7 +1,7 @@
 /**
- * One round: new keys, clients, a fault or two, the healing, and the judgement.
+ * One round of a run: creates new keys, starts clients, injects one or two faults, heals the cluster and checks the results.
  *
- * Owns: the order of these, and the bounds on progress.
+ * Defines the order of these steps and the time limits for progress.
  */
 import { setImmediate, setTimeout as wait } from 'node:timers/promises'
 import type { Prng } from '../sim/prng.ts'

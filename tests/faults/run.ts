@@ -1,7 +1,8 @@
 /**
- * One run: a cluster, clients, and one fault after the other for FAULTS_SECONDS. Ends with status 0 when every promise was kept.
+ * One run: starts a cluster and clients, then injects one fault after another for FAULTS_SECONDS. Exits with status 0 if every guarantee
+ * held.
  *
- * Owns: the beginning and the end. Started by `faults.test.ts`, in namespaces where it is the first process.
+ * Handles setup and teardown. `faults.long.test.ts` starts it as the first process in private namespaces.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,8 +1,8 @@
 /**
- * The wires between members, as a process: it takes every Ethernet frame that one sends to another and passes it on, or late, or not.
+ * A process that acts as the network switch between members. It forwards, delays or drops every Ethernet frame.
  *
- * Owns: the fate of each frame. Frames come as VXLAN datagrams, so the members' kernels do the rest: TCP with its repetitions and
- * its patience is the real one, and no module for delay and loss is needed. `network.ts` starts this process and sends the wires.
+ * Frames arrive as VXLAN datagrams, so the members' kernels do the rest. TCP retransmissions and timeouts are real, and no kernel module
+ * for delay and loss is needed. `network.ts` starts this process and sends it the state of the links.
  */
 import { createSocket } from 'node:dgram'
 import { memberAt, VXLAN_PORT, type Wires, wireAddress } from './wires.ts'

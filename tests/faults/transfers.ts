@@ -1,8 +1,8 @@
 /**
- * Clients that move amounts between accounts by transactions, through all members, for a whole run.
+ * Clients that transfer amounts between accounts with transactions, through all members, for a whole run.
  *
- * Owns: what must hold of them. Every listing shows the same sum. Each transfer also counts itself, so the count shows that no acknowledged one
- * is lost, that none is made twice, and that a quorum read sees all that was answered before it.
+ * Checks that every listing has the same total. Each transfer also increments a counter. The counter shows that no acknowledged transfer is
+ * lost, that none is applied twice, and that a quorum read sees every transfer acknowledged before it.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { MusterClient } from '../../src/client/client.ts'

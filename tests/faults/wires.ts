@@ -1,7 +1,7 @@
 /**
- * What the network and its switch agree on: addresses, and the state of each wire.
+ * Definitions shared by the network and its switch: addresses, and the state of each link.
  *
- * Members are numbered from 0. Each has two networks: clients reach it directly, and other members through the switch.
+ * Members are numbered from 0. Each member is on two networks: clients reach it directly, and other members reach it through the switch.
  */
 
 /** One direction between two members. */

@@ -1,7 +1,7 @@
 /**
- * Clients that change and read a handful of keys through all members, while things go wrong.
+ * Clients that write and read a few keys through all members during faults.
  *
- * Owns: what they ask for, and the history of each key. Leaves to others: which members there are, and what happens to them.
+ * Chooses the requests, and records the history of each key. Other files manage the members and the faults.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Prng } from '../sim/prng.ts'

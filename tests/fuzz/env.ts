@@ -1,4 +1,7 @@
-/** `.env` files against the dotenv package and our own export. Real shells judge them in tests/agents/apply/shells.test.ts. */
+/**
+ * Fuzzes the `.env` parser against the dotenv package and against our own exporter. tests/agents/apply/shells.test.ts compares with real
+ * shells.
+ */
 import assert from 'node:assert/strict'
 import { parse } from 'dotenv'
 import fc from 'fast-check'

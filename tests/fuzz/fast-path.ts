@@ -1,4 +1,7 @@
-/** The fast path's reader against Node's parser: where it claims to know a request, both see the same one, and the same end. */
+/**
+ * Fuzzes the fast-path HTTP parser against Node's parser. If the fast path accepts a request, both parsers must agree on its content and on
+ * where it ends.
+ */
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { Duplex } from 'node:stream'

@@ -1,4 +1,4 @@
-/** Consul's filters: an expression selects what its tree says, and any other text is an error 400. */
+/** Fuzzes Consul filter expressions. A valid expression selects what its syntax tree specifies, and any other text gives a 400 error. */
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { parseFilters } from '../../src/http/consul/filter.ts'

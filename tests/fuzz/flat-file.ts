@@ -1,4 +1,4 @@
-/** Files of names and values, for the fuzzers of `.env` and properties. */
+/** Helpers for files of name-value pairs, shared by the fuzzers of `.env` and Java properties files. */
 import assert from 'node:assert/strict'
 import { LineError } from '../../src/agents/apply/errors.ts'
 import { readText, type SourceOptions } from '../../src/agents/apply/source.ts'

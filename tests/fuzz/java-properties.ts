@@ -1,4 +1,4 @@
-/** Properties files against `java.util.Properties`, which one Java process runs for all inputs. */
+/** Fuzzes the properties parser against `java.util.Properties`. One Java process handles all inputs. */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'

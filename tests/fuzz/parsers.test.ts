@@ -1,4 +1,4 @@
-/** A short, seeded share of what `parsers.long.test.ts` does. */
+/** A short, seeded version of the fuzzing in `parsers.long.test.ts`. */
 import fc from 'fast-check'
 import { describe, test } from 'vitest'
 import { cases } from '../support/search.ts'
@@ -8,8 +8,8 @@ import { properties as filter } from './filter.ts'
 import { properties } from './properties.ts'
 import { PUMPED } from './target.ts'
 
-describe.for(Object.entries({ env, properties, filter, fastPath }))('%s', ([, all]) => {
-  test.for(Object.entries(all))('%s', async ([name, property]) => {
+describe.for(Object.entries({ env, properties, filter, fastPath }))('the %s parser', ([, all]) => {
+  test.for(Object.entries(all))('satisfies this property on random input: %s', async ([name, property]) => {
     await fc.assert(property, { numRuns: cases(name.endsWith(PUMPED) ? 100 : 5000) })
   })
 })

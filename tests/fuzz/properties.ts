@@ -1,4 +1,4 @@
-/** Java's properties against our own export. `java-properties.ts` asks Java itself. */
+/** Fuzzes the Java properties parser against our own exporter. `java-properties.ts` compares with Java itself. */
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { writeDocument } from '../../src/agents/apply/write.ts'

@@ -1,4 +1,4 @@
-/** What the fuzzers of our own parsers share: their inputs, and the cap on the time for one of them. */
+/** Code shared by the fuzzers of our own parsers: the input generators, and the time limit for one input. */
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { cpuMs } from '../support/cpu-time.ts'

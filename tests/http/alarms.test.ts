@@ -1,4 +1,4 @@
-/** What is wrong with a member's data shows wherever somebody looks: health, status, metrics. */
+/** Tests that alarms about a member's data appear in the health, status and metrics endpoints. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { registerMemberMetrics } from '../../src/http/etcd/metrics.ts'
 import { Metrics } from '../../src/platform/metrics.ts'
@@ -17,7 +17,7 @@ test('a member without an alarm is healthy', async () => {
   expect(JSON.parse((await http.ask('GET', '/muster/v1/status')).body)).toMatchObject({ alarms: [] })
 })
 
-test('a warning is told, and leaves it healthy: else disks that fill up would take all members out of service', async () => {
+test('/health reports a warning but stays healthy, so that low disk space does not take all members out of service', async () => {
   http.member.wrong = [{ code: 'MUSTER_LOW_SPACE', text: 'the disk is filling up', isWarning: true }]
   const body = '{"health":"true","reason":"WARNING MUSTER_LOW_SPACE"}'
   expect(await http.ask('GET', '/health')).toMatchObject({ status: 200, body })
@@ -25,7 +25,7 @@ test('a warning is told, and leaves it healthy: else disks that fill up would ta
   expect((await http.ask('GET', '/health')).body).toContain('ALARM MUSTER_DATA_DIFFERS')
 })
 
-test('an alarm makes it unhealthy, by name', async () => {
+test('an alarm makes the member unhealthy and appears in /health, the status and the metrics', async () => {
   const alarm = { code: 'MUSTER_DATA_DIFFERS', text: 'b holds other data' }
   http.member.wrong = [alarm]
   const health = await http.ask('GET', '/health')

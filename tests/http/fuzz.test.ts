@@ -1,7 +1,7 @@
 /**
- * Bytes of all kinds on the port: the server never falls over, and answers or closes.
+ * Sends random bytes to the client port. The server must never crash, and must either respond or close the connection.
  *
- * A failure prints the seed and the bytes; `TEST_SEED=n` plays it again.
+ * A failure prints the seed and the bytes. `TEST_SEED=n` replays it.
  */
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -62,7 +62,9 @@ beforeAll(async () => {
 
 afterAll(() => http.close())
 
-test(`${ROUNDS} connections of nonsense at every path (seed ${SEED}) do no harm`, { timeout: 120_000 }, async () => {
+test(`survives ${ROUNDS} connections with malformed requests to every route (seed ${SEED})`, {
+  timeout: 120_000,
+}, async () => {
   const nonsense = new Nonsense(SEED, await allRoutes())
   const before = openSockets()
   await withoutFaults(async (faults) => {
@@ -90,7 +92,7 @@ test(`${ROUNDS} connections of nonsense at every path (seed ${SEED}) do no harm`
   await eventually('no connection to be left', () => openSockets() <= before)
 })
 
-test(`${JSON_ROUNDS} bodies of nonsense (seed ${SEED}) do no harm either`, { timeout: 120_000 }, async () => {
+test(`survives ${JSON_ROUNDS} malformed request bodies (seed ${SEED})`, { timeout: 120_000 }, async () => {
   const prng = new Prng(SEED)
   await withoutFaults(async (faults) => {
     for (let round = 0; round < JSON_ROUNDS; round++) {

@@ -1,4 +1,4 @@
-/** Methods that a path does not serve, with bodies or without: 405, and nothing in the log. */
+/** Tests that an unsupported method gets 405, with or without a body, and that no error is logged. */
 import { METHODS } from 'node:http'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type HttpMember, requestText, startHttp } from '../support/http-member.ts'
@@ -28,7 +28,7 @@ beforeAll(async () => {
 
 afterAll(() => http.close())
 
-test.each(Object.entries(PATHS))('%s refuses every method but %j', async (path, served) => {
+test.each(Object.entries(PATHS))('%s returns 405 for every method except %j', async (path, served) => {
   const connection = await http.connect()
   const refused = METHODS.filter((method) => !['CONNECT', 'OPTIONS', ...served].includes(method))
   expect(refused).toContain('PROPFIND')
@@ -40,7 +40,7 @@ test.each(Object.entries(PATHS))('%s refuses every method but %j', async (path, 
 })
 
 test.each(['application/x-www-form-urlencoded', 'application/json', 'no media type'])(
-  'a body of type %s is not looked at where nobody wants one',
+  'ignores a body of type %s when it responds with 404 or 405',
   async (type) => {
     for (const [path, status] of [
       ['/version', 405],

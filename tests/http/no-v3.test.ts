@@ -1,4 +1,4 @@
-/** A request for etcd's v3 API gets 404 like any unknown path, and is told why: by a member, and through a proxy. */
+/** Tests that a request for etcd's v3 API gets 404 with an explanation, both from a member and through a proxy. */
 import { expect, onTestFinished, test } from 'vitest'
 import { ProxyServer } from '../../src/server/proxy/proxy-server.ts'
 import { eventually } from '../support/eventually.ts'
@@ -11,7 +11,7 @@ async function ask(url: string, method = 'POST'): Promise<readonly [number, stri
   return [answer.status, await answer.text()]
 }
 
-test('a member says that it has no v3, under each prefix that v3 has had, and only there', async () => {
+test("a member's 404 explains that there is no v3 API, only for the /v3, /v3beta and /v3alpha prefixes", async () => {
   const { url } = await startRig()
   for (const path of ['/v3/kv/put', '/v3beta/kv/range', '/v3alpha/watch', '/v3', '/v3?x=1', '/%763/kv/put']) {
     for (const method of ['GET', 'POST'])
@@ -21,7 +21,7 @@ test('a member says that it has no v3, under each prefix that v3 has had, and on
     expect(await ask(url + path), path).toEqual([404, '404 page not found\n'])
 })
 
-test('a proxy passes that on', async () => {
+test('a proxy forwards the 404 that explains that there is no v3 API', async () => {
   const { url } = await startRig()
   const proxy = new ProxyServer({
     ...{ isReadonly: false, peerUrls: [url], failureWaitMs: 60_000, refreshMs: 60_000, probeMs: 600_000 },

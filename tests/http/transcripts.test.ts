@@ -1,6 +1,7 @@
 /**
- * Requests and full replies, as bytes: `transcripts/*.txt`. `UPDATE_SCRIPTS=1` rewrites the replies, for a human to read the
- * diff. Dates are masked; every line of a head is checked to end in CR LF, and shown without.
+ * Replays the requests in `transcripts/*.txt` and compares the full responses byte for byte. `UPDATE_SCRIPTS=1` rewrites the expected
+ * responses, so that a person can review the diff. Dates are masked. Every status and header line is checked to end in CR LF, and is shown
+ * without it.
  */
 
 import { readdirSync } from 'node:fs'
@@ -12,7 +13,7 @@ import { runScript } from '../support/script.ts'
 
 const folder = fileURLToPath(new URL('transcripts/', import.meta.url))
 
-describe('each transcript is answered as it is written', () => {
+describe('responses match the recorded transcripts', () => {
   for (const file of readdirSync(folder).filter((name) => name.endsWith('.txt'))) {
     // Those of auth hash passwords, which is dear on purpose and takes long on a busy machine.
     test(file, { timeout: 60_000 }, async () => {

@@ -1,4 +1,7 @@
-/** The rules of a program's life, for any order of inputs. The world here keeps its own books, and never asks the machine what is true. */
+/**
+ * Tests the invariants of the program lifecycle for any order of inputs. The model tracks its own state, and never reads it from the state
+ * machine.
+ */
 import assert from 'node:assert/strict'
 import { expect, test } from 'vitest'
 import { Lifecycle } from '../../src/lifecycle/lifecycle.ts'
@@ -169,7 +172,7 @@ class World {
   }
 }
 
-test('the rules hold for any order of checks, exits, signals, versions and time', () => {
+test('the lifecycle invariants hold for any order of checks, exits, signals, versions and clock ticks', () => {
   const seen = new Set()
   for (let seed = SEED; seed < SEED + sized(2_000, 100_000); seed += 1) {
     const world = new World(new Prng(seed), seen)

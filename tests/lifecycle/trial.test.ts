@@ -1,4 +1,4 @@
-/** When a version has passed its trial, and when it has failed. */
+/** Tests when a version passes or fails its trial. */
 import { expect, test } from 'vitest'
 import { Lifecycle } from '../../src/lifecycle/lifecycle.ts'
 
@@ -23,12 +23,15 @@ test.each([
   ['always', 'good@1 tick@101 blip@102 good@103', ['passed']],
   ['for rollouts', 'good@1 bad@50', ['the health check failed: status 503']],
   ['for rollouts', 'bad@1 tick@1000', ['the health check did not pass within 1 s: status 503']],
-])('check %s, 100 ms to settle: %s gives %j', (check, script, expected) => {
-  const life = new Lifecycle({ check, startMs: 1000, unlistMs: 0, lingerMs: 0 })
-  life.step({ kind: 'version' }, 0)
-  life.step({ kind: 'trial', settleMs: 100 }, 0)
-  const outputs = [...script.matchAll(/(\w+)@(\d+)/g)].flatMap(([, name, ms]) => life.step(INPUTS[name], Number(ms)))
-  expect(outputs.flatMap(({ kind, failure = 'passed' }) => ({ verdict: failure, end: kind })[kind] ?? [])).toEqual(
-    expected,
-  )
-})
+])(
+  'with health check mode "%s" and a 100 ms settle time, the trial inputs %s produce %j',
+  (check, script, expected) => {
+    const life = new Lifecycle({ check, startMs: 1000, unlistMs: 0, lingerMs: 0 })
+    life.step({ kind: 'version' }, 0)
+    life.step({ kind: 'trial', settleMs: 100 }, 0)
+    const outputs = [...script.matchAll(/(\w+)@(\d+)/g)].flatMap(([, name, ms]) => life.step(INPUTS[name], Number(ms)))
+    expect(outputs.flatMap(({ kind, failure = 'passed' }) => ({ verdict: failure, end: kind })[kind] ?? [])).toEqual(
+      expected,
+    )
+  },
+)

@@ -1,4 +1,4 @@
-/** The files of the monitoring example are what Prometheus, Compose and the docs take them for. */
+/** Checks that the files of the monitoring example are valid for Prometheus and Compose, and match the docs. */
 import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -34,7 +34,7 @@ test('each alert fires when it should, and only then', async () => {
   expect(tried(false), 'a case in which it does not').toEqual(names)
 })
 
-test('each alert leads to a paragraph of its own', () => {
+test('each alert links to its own runbook section in docs/monitoring.md', () => {
   for (const { alert, annotations } of alerts()) {
     expect(annotations.runbook).toBe(`docs/monitoring.md#${alert.toLowerCase()}`)
     expect(PAGE).toContain(`\n### ${alert}\n`)
@@ -47,7 +47,7 @@ test('each alert leads to a paragraph of its own', () => {
   )
 })
 
-test('Prometheus takes the configurations of the example and of the page', async () => {
+test('promtool accepts the Prometheus configurations in the example and in docs/monitoring.md', async () => {
   await run('promtool', 'check', 'config', 'prometheus.yaml')
   const folder = await scratchDir()
   const blocks = [...PAGE.matchAll(/^```yaml\n(scrape_configs:[\s\S]*?)^```$/gm)].map(([, text = '']) => text)
@@ -59,7 +59,7 @@ test('Prometheus takes the configurations of the example and of the page', async
   }
 })
 
-test('Compose takes its file, and Grafana is given every file that it names', async () => {
+test('the Compose files are valid, and every mounted path exists', async () => {
   const { services } = parse(await run('docker-compose', 'config'), { merge: true }) as {
     readonly services: Readonly<Record<string, unknown>>
   }
@@ -71,7 +71,7 @@ test('Compose takes its file, and Grafana is given every file that it names', as
   }
 })
 
-test('every panel says what it shows, and no two dashboards are in each other’s place', () => {
+test('every panel has a description, and dashboard UIDs are unique', () => {
   const all = dashboards()
   expect(new Set(all.map(({ uid }) => uid)).size).toBe(all.length)
   const silent = all

@@ -1,4 +1,4 @@
-/** Every query of the dashboards and alerts has an answer from a real Prometheus that scrapes three real members at work. */
+/** Checks that every dashboard and alert query returns data from a real Prometheus that scrapes three real members under load. */
 import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -131,7 +131,7 @@ async function work({ client, urls }: Cluster, round: number): Promise<void> {
   }
 }
 
-test('every panel shows something, and every alert looks at something', async () => {
+test('every dashboard query and alert selector returns data from a real Prometheus', async () => {
   const folder = await scratchDir()
   const { cluster, targets } = await startMembers(folder)
   const { client } = cluster

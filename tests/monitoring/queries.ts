@@ -1,7 +1,6 @@
 /**
- * What the example of monitoring asks of Prometheus.
- *
- * Owns: reading queries out of dashboards and rules, and filling in what Grafana fills in. Leaves to others: asking.
+ * Extracts the Prometheus queries from the dashboards and alert rules of the monitoring example, and substitutes the Grafana variables. The
+ * caller runs the queries.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

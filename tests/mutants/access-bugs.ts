@@ -1,4 +1,4 @@
-/** Bugs that let a revoked login do more through a member that is behind. */
+/** Bugs that let a revoked login keep its access through a member that lags behind. */
 import type { Bug } from './bug.ts'
 
 const FENCE = 'src/store/commands/fence.ts'

@@ -1,4 +1,4 @@
-/** Bugs of a member's start, which show when an operator empties, restores, removes or moves members (`tests/sim/lifecycle/`). */
+/** Bugs in member startup, which appear when an operator wipes, restores, removes or moves members (`tests/sim/lifecycle/`). */
 import type { Bug } from './bug.ts'
 
 const DECIDE = 'src/replica/admission/decide.ts'
@@ -51,7 +51,7 @@ const BUGS: readonly Bug[] = [
     find: 'latest ?? own',
     put: 'own',
     risks: 'progress',
-    test: 'tests/replica/admission/charter.test.ts',
+    test: 'tests/replica/admission/bootstrap-config.test.ts',
   },
   {
     name: 'the roster is not written to the disk',
@@ -59,7 +59,7 @@ const BUGS: readonly Bug[] = [
     find: 'if (roster !== undefined) metadata.roster',
     put: 'if (roster?.hadOlder === true) metadata.roster',
     risks: 'data',
-    test: 'tests/replica/membership/roster.test.ts',
+    test: 'tests/replica/membership/binding-table.test.ts',
   },
   {
     name: 'a member is looked for only where the list says',

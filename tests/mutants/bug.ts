@@ -1,8 +1,8 @@
 /**
- * A bug that can be put into the sources, and taken out again.
+ * A bug that can be injected into the sources for mutation testing, and removed again.
  *
- * Owns: what a row of the list says, and that its piece of source is found exactly once. Leaves to others: which bugs there are
- * (`bugs.ts`), and who sees them (`hunt.ts`).
+ * Defines the fields of a bug, and checks that its source snippet occurs exactly once. `bugs.ts` lists the bugs, and `hunt.ts` finds out
+ * which test detects each.
  */
 import type { RunKind } from './seeds.ts'
 

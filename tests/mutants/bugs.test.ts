@@ -1,4 +1,4 @@
-/** The list of bugs fits the code as it is now, and the table in the simulator's page fits the list. */
+/** Checks that the list of injected bugs matches the current code, and that the table in the simulator's README matches the list. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { PAGE, readTable } from './table.ts'
 
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
 
-test('each bug can be put in: its piece of source is there, once', () => {
+test('each bug can be injected: its source snippet occurs exactly once', () => {
   const unfit = BUGS.flatMap((bug) => {
     try {
       return plant(bug, read(bug.file)) === read(bug.file) ? [`${bug.name}: changes nothing`] : []
@@ -20,18 +20,18 @@ test('each bug can be put in: its piece of source is there, once', () => {
   expect(unfit, 'the code has changed: say in the row how the same mistake looks now').toEqual([])
 })
 
-test('each bug has a name of its own, and the tests that are to see it exist', () => {
+test('each bug has a unique name, and the test files that should detect it exist', () => {
   expect(new Set(BUGS.map(({ name }) => name)).size).toBe(BUGS.length)
   const tests = BUGS.flatMap((bug) => [bug.test ?? [], bug.seenToo ?? []].flat())
   expect(tests.filter((path) => !existsSync(join(ROOT, path)))).toEqual([])
 })
 
-test('there are enough of them, most to be seen by the simulator', () => {
+test('there are at least 45 bugs, and at least 35 are for the simulator to detect', () => {
   expect(BUGS.length).toBeGreaterThanOrEqual(45)
   expect(BUGS.filter(({ test: file }) => file === undefined).length).toBeGreaterThanOrEqual(35)
 })
 
-test('the table says of each bug who sees it', () => {
+test('the README table names the checker or test that detects each bug', () => {
   const sights = readTable(read(PAGE))
   const missing = BUGS.filter(({ name }) => sights.get(name)?.by === undefined).map(({ name }) => name)
   expect(missing, 'run `npm run mutants -- --write --only "its name"`').toEqual([])

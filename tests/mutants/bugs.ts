@@ -1,4 +1,4 @@
-/** All bugs that `npm run mutants` puts in, one at a time, in the order of the table. */
+/** All bugs that `npm run mutants` injects, one at a time, in the order of the README table. */
 
 import { ACCESS_BUGS } from './access-bugs.ts'
 import { ADMISSION_BUGS } from './admission-bugs.ts'

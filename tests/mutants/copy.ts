@@ -1,7 +1,7 @@
 /**
- * A copy of the tree in which bugs are put, so that the tree itself is never touched.
+ * A copy of the source tree into which bugs are injected, so that the original is never modified.
  *
- * Owns: making it, planting one bug at a time, and that nothing is left of it, also when the process is interrupted.
+ * Creates the copy, injects one bug at a time, and removes the copy even if the process is interrupted.
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

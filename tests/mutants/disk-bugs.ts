@@ -1,4 +1,4 @@
-/** Bugs of the disk: the log, the checkpoint, the history, and the order between them. */
+/** Bugs in storage: the log, the checkpoint, the history, and the order of their writes. */
 import type { Bug } from './bug.ts'
 
 const LOG = 'src/disk/wal/log.ts'

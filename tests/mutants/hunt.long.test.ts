@@ -1,4 +1,4 @@
-/** A hunt from end to end, on a copy of the tree of which nothing is left. */
+/** End-to-end tests of bug detection, on a temporary copy of the source tree. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -22,7 +22,7 @@ const NONE: Bug = {
   risks: 'neither',
 }
 
-test('of two bugs that are planted together the one that shows is named, and the tree stays as it is', {
+test('reports which of two injected bugs causes the failure, and leaves the source tree unchanged', {
   timeout: 300_000,
 }, async () => {
   const before = readFileSync(join(ROOT, FILE), 'utf8')
@@ -60,17 +60,17 @@ async function huntWith(act: string) {
   return { by, runs }
 }
 
-test('a test that is killed once has not seen the bug', async () => {
+test('a test that is killed once and then passes does not count as detecting the bug', async () => {
   expect(await huntWith("if (isFirst) process.kill(process.ppid, 'SIGKILL')")).toEqual({ by: undefined, runs: 2 })
 })
 
 // A worker that survived would keep its pipes open, and the hunt would never end.
-test('a test that hangs twice has seen the bug, and is ended with its worker', async () => {
+test('a test that hangs twice counts as detecting the bug, and is killed with its worker', async () => {
   const found = await huntWith('Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)')
   expect(found).toEqual({ by: expect.stringContaining('which does not end'), runs: 2 })
 })
 
-test('bugs that change the same piece are not planted together', () => {
+test('bugs that modify the same snippet are not injected together', () => {
   const other = { ...GROSS, name: 'nobody is a majority', put: 'return 0' }
   expect(groupsOf([GROSS, NONE, other])).toEqual([[GROSS, NONE], [other]])
 })

@@ -1,8 +1,8 @@
 /**
- * Who sees a bug: the simulator, after how many seeds, or a test.
+ * Finds out whether a test or the simulator detects a bug, and how many seeds the simulator needs.
  *
- * Owns: the processes that look, and the proof that what they see is the bug: the same seed, or test, must be well without it.
- * Leaves to others: the list of bugs (`bugs.ts`), what a seed does (`seeds.ts`).
+ * Runs the processes, and confirms that the bug caused the failure: the same seed or test must pass without the bug. `bugs.ts` lists the
+ * bugs, and `seeds.ts` runs the seeds.
  */
 import { spawn } from 'node:child_process'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-/** Bugs in holds and in the recovery of agents, which the simulated days of outages have to show. */
+/** Bugs in holds and in the recovery of agents, which the outage simulation must detect. */
 import type { Bug } from './bug.ts'
 
 const LAST_RESORT = 'src/server/catalog/hold-policy.ts'

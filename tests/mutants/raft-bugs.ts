@@ -1,4 +1,4 @@
-/** Bugs of the core: votes, the log, commits, snapshots, changes of the members, reads. */
+/** Bugs in the Raft core: votes, the log, commits, snapshots, membership changes and reads. */
 import type { Bug } from './bug.ts'
 
 const RAFT = 'src/raft/raft.ts'

@@ -1,4 +1,6 @@
-/** Bugs of what joins core and store: answers to clients, checkpoints, snapshots, expiry, members that come and go. */
+/**
+ * Bugs in the replica, which connects the Raft core and the store: client responses, checkpoints, snapshots, expiry and membership changes.
+ */
 import type { Bug } from './bug.ts'
 
 const REPLICA = 'src/replica/replica.ts'
@@ -92,7 +94,7 @@ const DISK: readonly Bug[] = [
     find: 'metadata.hardState = ready.hardState',
     put: 'metadata.hardState = { ...ready.hardState, vote: undefined }',
     risks: 'data',
-    seenToo: 'tests/replica/iteration/turn.test.ts',
+    seenToo: 'tests/replica/iteration/disk-write.test.ts',
   },
   {
     name: 'the log is trimmed beyond the checkpoint',
@@ -100,7 +102,7 @@ const DISK: readonly Bug[] = [
     find: 'retention.trimTo(raft.retainAfterIndex, checkpoints.savedIndex,',
     put: 'retention.trimTo(raft.retainAfterIndex, this.#parts.store.appliedIndex,',
     risks: 'data',
-    seenToo: 'tests/replica/iteration/turn.test.ts',
+    seenToo: 'tests/replica/iteration/disk-write.test.ts',
   },
   {
     name: 'a checkpoint counts as soon as it is cut',

@@ -1,4 +1,4 @@
-/** Bugs in rollouts: at least one for each of the six rules, which the simulation of agents has to see. */
+/** Bugs in rollouts, which the agent simulation must detect. There is at least one for each of the six rules in docs/rollouts.md. */
 import type { Bug } from './bug.ts'
 
 function bug(rule: number, name: string, file: string, find: string, put: string): Bug {

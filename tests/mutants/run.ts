@@ -1,8 +1,8 @@
 /**
- * `npm run mutants`: puts bugs in, one at a time, and says who sees each.
+ * `npm run mutants`: injects bugs one at a time, and reports which checker or test detects each.
  *
- * Owns: the options, which bugs are chosen, sharing them out between cores, the report. Leaves to others: the list of bugs
- * (`bugs.ts`), looking for one (`hunt.ts`), the table (`table.ts`).
+ * Parses the options, selects the bugs, distributes them across cores and prints the report. `bugs.ts` lists the bugs, `hunt.ts` runs the
+ * detection, and `table.ts` writes the table.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'

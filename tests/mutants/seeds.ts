@@ -1,7 +1,7 @@
 /**
- * Runs seeds of the simulator one after the other until one fails: `node seeds.ts FROM TO KIND…`.
+ * Runs simulator seeds one after another until one fails: `node seeds.ts FROM TO KIND…`.
  *
- * Owns: a process that is started in a copy of the tree, and what it prints: one line of JSON for each seed, see `SeedLine`.
+ * The process is started in a copy of the source tree. It prints one line of JSON for each seed (see `SeedLine`).
  */
 import { AssertionError } from 'node:assert'
 import { runLifecycle } from '../sim/lifecycle/run.ts'

@@ -1,4 +1,4 @@
-/** Bugs that the simulator itself has had. Each made it report a fault that muster does not have. */
+/** Past bugs in the simulator itself. Each caused a false failure report. */
 import type { Bug } from './bug.ts'
 
 export const SIMULATOR_BUGS: readonly Bug[] = [

@@ -1,4 +1,4 @@
-/** Bugs of the store: keys, expiry, rows, watchers. */
+/** Bugs in the store: keys, expiry, stored rows and watchers. */
 import type { Bug } from './bug.ts'
 
 const MACHINE = 'src/store/state-machine.ts'

@@ -1,4 +1,4 @@
-/** Bugs in the life of a supervised program: at least one for each of its rules. */
+/** Bugs in the lifecycle of a supervised program, with at least one for each lifecycle rule. */
 import type { Bug } from './bug.ts'
 
 function bug(name: string, file: string, find: string, put: string): Bug {

@@ -1,4 +1,4 @@
-/** The table that the runner writes, and which bugs are looked for on which day. */
+/** Tests the README table that the mutation runner writes, and the selection of bugs for CI. */
 import { expect, test } from 'vitest'
 import type { Bug } from './bug.ts'
 import { readTable, type Sight, writeTable } from './table.ts'
@@ -10,7 +10,7 @@ function bug(name: string): Bug {
   return { name, file: 'src/api.ts', find: 'a', put: 'b', risks: 'data' }
 }
 
-test('what is written is read back, and the rest of the page stays', () => {
+test('reads back the table as written, and leaves the rest of the page unchanged', () => {
   const sights = new Map<string, Sight>([
     ['a', { by: '*keys*', seeds: 12 }],
     ['b', { by: 'assertion: $& | one', seeds: 1 }],
@@ -24,17 +24,17 @@ test('what is written is read back, and the rest of the page stays', () => {
   expect(writeTable(page, [...sights.keys()].map(bug), readTable(page))).toBe(page)
 })
 
-test('a page without a place for the table is refused', () => {
+test('rejects a page without the table markers', () => {
   expect(() => readTable('nothing')).toThrow('has no place for the table')
 })
 
-test('the gate takes every tenth bug, by how late it shows', () => {
+test('CI selects every tenth bug, ordered by the number of seeds needed to detect it', () => {
   const bugs = Array.from({ length: 47 }, (_, i) => bug(`bug ${i}`))
   const sights = new Map<string, Sight>(bugs.map(({ name }, i) => [name, { by: '*keys*', seeds: i }]))
   expect(tenthOf(bugs, sights).map(({ name }) => name)).toEqual(['bug 37', 'bug 27', 'bug 17', 'bug 7'])
 })
 
-test('the gate takes every regression', () => {
+test('CI selects every bug that has a regression seed', () => {
   const real = { ...bug('real'), regression: { seed: 5, kind: 'small' } }
   expect(tenthOf([bug('other'), real], new Map())).toEqual([real])
 })

@@ -1,7 +1,7 @@
 /**
- * The table of bugs and who sees them, as it stands in `tests/sim/README.md`.
+ * The table in `tests/sim/README.md` that lists each bug and the checker or test that detects it.
  *
- * Owns: its place there, its lines, and reading them back: the next run learns from them in which seed a bug showed.
+ * Locates, writes and parses the table. The next run reads from it which seed detected each bug.
  */
 import type { Bug, Risk } from './bug.ts'
 

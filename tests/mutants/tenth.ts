@@ -1,5 +1,6 @@
 /**
- * The bugs that the gate looks for: every regression, and a tenth of the rest, spread over those that show soon and those that show late.
+ * Selects the bugs that CI injects: every regression, and a tenth of the rest, spread evenly from those detected early to those detected
+ * late.
  */
 import type { Bug } from './bug.ts'
 import type { Sight } from './table.ts'

@@ -1,9 +1,9 @@
 /**
- * Writes a data directory as `README.md` describes, and what a reader must find in it.
+ * Writes a data directory as `README.md` describes, along with the contents that a reader must find in it.
  *
- *     node tests/old-data/make.ts FOLDER
+ * Usage: `node tests/old-data/make.ts FOLDER`
  *
- * Run in a checkout of the release whose data are to be kept: the members are real processes of that checkout.
+ * Run it in a checkout of the release whose data should be kept. The members are real processes from that checkout.
  */
 import { cp, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

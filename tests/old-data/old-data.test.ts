@@ -1,4 +1,4 @@
-/** What earlier releases wrote is read, whole: by a member that starts on it, and again when it starts once more. */
+/** Tests that a member reads all data written by earlier releases, on its first start and again after a restart. */
 import { cp, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
@@ -17,8 +17,8 @@ interface Expected {
 const ROOT = `Basic ${Buffer.from('root:root-secret').toString('base64')}`
 const FORMATS = (await readdir(import.meta.dirname)).filter((name) => name.startsWith('format-'))
 
-describe.each(FORMATS)('%s', (format) => {
-  test.each(['alone', 'of-three'])('%s: a member finds everything that it held', async (name) => {
+describe.each(FORMATS)('data directories in %s', (format) => {
+  test.each(['alone', 'of-three'])('a member starts on the fixture %s and serves all of its data', async (name) => {
     const folder = join(import.meta.dirname, format, name)
     const expected = JSON.parse(await readFile(join(folder, 'expected.json'), 'utf8')) as Expected
     const dataDir = await scratchDir()

@@ -1,4 +1,4 @@
-/** What one member says is what the other understands; what makes no sense is refused, by the name of the field. */
+/** Tests that peer messages survive encoding and decoding, and that an invalid message is rejected with the name of the bad field. */
 
 import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
@@ -60,7 +60,7 @@ function refusedField(content: Buffer): string | undefined {
 }
 
 describe('codec', () => {
-  test('every message of every kind comes out of its frame as it went in', () => {
+  test('round-trips every kind of message through a frame', () => {
     fc.assert(
       fc.property(fc.array(streamMessage, { maxLength: 6 }), (messages) => {
         const frame = new FrameEncoder().encode(messages)
@@ -74,7 +74,7 @@ describe('codec', () => {
     )
   })
 
-  test('every snapshot message comes out as it went in', () => {
+  test('round-trips every snapshot message', () => {
     fc.assert(
       fc.property(snapshotMessage, (message) => {
         expect(decodeInstallSnapshot(encodeInstallSnapshot(message), FROM, TO)).toEqual(message)
@@ -82,12 +82,12 @@ describe('codec', () => {
     )
   })
 
-  test('a message comes from the member at the other end, whatever its sender wrote in it', () => {
+  test('takes the sender and recipient from the connection, not from the message', () => {
     const [message] = decodeFrame(encode([append('bad', 'bad2', 0, [])]), FROM, TO)
     expect(message).toMatchObject({ from: FROM, to: TO })
   })
 
-  test('entries that go to two remotes are encoded once', () => {
+  test('encodes entries only once when they are sent to two peers', () => {
     const entries = [entry(1, 1, 'one'), entry(2, 1, 'two')]
     const encoder = new FrameEncoder()
     const first = encoder.encode([append('a', 'b', 0, entries)])
@@ -98,7 +98,7 @@ describe('codec', () => {
     expect(encoder.encode([append('a', 'b', 0, entries)]).parts[1]).not.toBe(first.parts[1])
   })
 
-  test('different entries that go in one turn are not mistaken for each other', () => {
+  test('does not reuse the cached encoding for a different range of entries', () => {
     const entries = [entry(1, 1, 'one'), entry(2, 1, 'two'), entry(3, 1, 'three')]
     const encoder = new FrameEncoder()
     const messages = [append('a', 'b', 0, entries.slice(0, 2)), append('a', 'b', 1, entries.slice(1))]
@@ -109,7 +109,7 @@ describe('codec', () => {
     )
   })
 
-  test('lists are taken for the same only if they are: neither length, nor first, nor last alone decides', () => {
+  test('does not reuse the cached encoding for a list that only shares its length, first or last item', () => {
     const proposal = (seq: number): Proposal => ({
       kind: 1,
       origin: FROM,
@@ -133,7 +133,7 @@ describe('codec', () => {
     }
   })
 
-  test('a value put in place of any field is refused, or is a value that the field may have', () => {
+  test('rejects an arbitrary value in any field unless it is valid for that field', () => {
     const odd = fc.oneof(
       fc.constantFrom<unknown>(
         null,
@@ -175,7 +175,7 @@ describe('codec', () => {
     )
   })
 
-  test('a field too many or too few is refused', () => {
+  test('rejects a message with an extra or a missing field', () => {
     fc.assert(
       fc.property(streamMessage, fc.boolean(), (message, more) => {
         const { envelope, sections } = open(encode([message]))
@@ -186,7 +186,7 @@ describe('codec', () => {
     )
   })
 
-  test('flipped bytes anywhere in a frame are refused or make another well-formed frame, and harm nothing', () => {
+  test('either rejects a frame with corrupted bytes or decodes it to well-formed messages', () => {
     fc.assert(
       fc.property(
         fc.array(streamMessage, { maxLength: 3 }),
@@ -203,7 +203,7 @@ describe('codec', () => {
     )
   })
 
-  test('bytes at random are refused', () => {
+  test('handles random bytes without an unexpected error', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         void refusedField(Buffer.from(bytes))
@@ -214,7 +214,7 @@ describe('codec', () => {
     )
   })
 
-  test('a frame cut short or continued is refused', () => {
+  test('rejects a truncated frame and a frame with trailing bytes', () => {
     const content = encode([append('a', 'b', 0, [entry(1, 1, 'one')])])
     for (let length = 0; length < content.length; length++) {
       expect(refusedField(content.subarray(0, length)), `cut to ${length} bytes`).toBeDefined()
@@ -222,12 +222,12 @@ describe('codec', () => {
     expect(refusedField(Buffer.concat([content, Buffer.from([0])]))).toBe('frame')
   })
 
-  test('an envelope that claims a billion messages is refused without room being made for them', () => {
+  test('rejects an envelope that claims a billion messages without allocating memory for them', () => {
     const claim = Buffer.from([5, 0, 0, 0, 0xdd, 0x3f, 0xff, 0xff, 0xff])
     expect(refusedField(claim)).toBe('envelope')
   })
 
-  describe('appends', () => {
+  describe('append messages', () => {
     const good = append('a', 'b', 5, [entry(6, 1, 'x'), entry(7, 1, 'y')])
 
     /** The good append with a byte range of its section replaced. */
@@ -259,40 +259,40 @@ describe('codec', () => {
         },
       ],
       ['data that are not those of its checksum', 'entry.checksum', (s) => s.writeUInt32LE(1, second + 27)],
-    ])('an entry with %s is refused as %s', (_what, field, change) => {
+    ])('an entry with %s is rejected, and the error names the field %s', (_what, field, change) => {
       expect(refusedField(withSection(() => {}))).toBeUndefined()
       expect(refusedField(withSection(change))).toBe(field)
     })
 
-    test('a proposal of a noop is refused: those are the own of a leader', () => {
+    test('a proposed no-op is rejected, because only a leader creates no-ops', () => {
       const data = Buffer.from('x')
       const proposal: Proposal = { kind: 0, origin: FROM, seq: 1, data, checksum: crc32(data) }
       const message: Message = { kind: 'propose', from: FROM, to: TO, term: 1, proposals: [proposal] }
       expect(refusedField(encode([message]))).toBe('proposal.kind')
     })
 
-    test('indexes that would pass the largest safe integer are refused', () => {
+    test('entry indexes that would exceed the largest safe integer are rejected', () => {
       const { envelope, sections } = open(encode([good]))
       const fields = envelope[0] as unknown[]
       fields[2] = Number.MAX_SAFE_INTEGER - 1
       expect(refusedField(seal(envelope, sections))).toBe('append.prevIndex')
     })
 
-    test('more origins than entries are refused', () => {
+    test('an append that lists more origin members than entries is rejected', () => {
       const { envelope, sections } = open(encode([good]))
       const fields = envelope[0] as unknown[]
       fields[5] = ['a', 'b', 'c']
       expect(refusedField(seal(envelope, sections))).toBe('append.origins')
     })
 
-    test('a term before the first entry of the log is refused', () => {
+    test('a nonzero prevTerm is rejected when prevIndex is 0', () => {
       const { envelope, sections } = open(encode([append('a', 'b', 0, [])]))
       const fields = envelope[0] as unknown[]
       fields[3] = 1
       expect(refusedField(seal(envelope, sections))).toBe('append.prevTerm')
     })
 
-    test('a count of entries that the section does not hold is refused', () => {
+    test('an entry count that does not match the encoded entries is rejected', () => {
       for (const wrong of [1, 3, 0, 1_000_000_000]) {
         const { envelope, sections } = open(encode([good]))
         const fields = envelope[0] as unknown[]
@@ -302,7 +302,7 @@ describe('codec', () => {
     })
   })
 
-  test('a snapshot offer on the message stream is refused: its rows did not come with it', () => {
+  test('rejects installSnapshot on the message stream, where it would arrive without its data', () => {
     expect(refusedField(seal([[9, 1, 5, 1, 0, ['a'], []]], Buffer.alloc(0)))).toBe('kind')
     expect(() =>
       new FrameEncoder().encode([
@@ -326,12 +326,12 @@ describe('codec', () => {
     ['installSnapshot.voters', [9, 3, 10, 2, 7, ['A'], ['b']]],
     ['installSnapshot.learners', [9, 3, 10, 2, 7, ['a'], ['a']]],
     ['installSnapshot', [9, 3, 10, 2, 7, ['a']]],
-  ])('a snapshot message whose %s makes no sense is refused by that name', (field, fields) => {
+  ])('rejects a snapshot message with an invalid %s and names that field', (field, fields) => {
     expect(() => decodeInstallSnapshot(packr.pack(fields), FROM, TO)).toThrow(expect.objectContaining({ field }))
   })
 })
 
-test('an entry does not keep the block alive into which a TLS socket has read it', () => {
+test('a decoded entry does not retain the read buffer of the TLS socket', () => {
   fc.assert(
     fc.property(streamMessage, (message) => {
       const block = Buffer.alloc(1024 * 1024)

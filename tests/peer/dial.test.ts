@@ -1,4 +1,4 @@
-/** What a failure to connect means. */
+/** Tests how connection failures are classified. */
 import { expect, test } from 'vitest'
 import { connectError } from '../../src/peer/dial.ts'
 
@@ -20,6 +20,6 @@ test.each([
   ],
   ['a reset', failure('ECONNRESET'), 'MUSTER_PEER_UNREACHABLE'],
   ['a name that is not known', failure('ENOTFOUND'), 'MUSTER_PEER_UNREACHABLE'],
-])('%s', (_what, error, code) => {
+])('maps a connection failure to the right peer error code: %s', (_what, error, code) => {
   expect(connectError('http://x:1', error, undefined)).toMatchObject({ code, cause: error })
 })

@@ -1,4 +1,4 @@
-/** Frames survive any cutting of the stream; bytes at random never do more than end it. */
+/** Tests that frames are decoded however the stream is split into chunks, and that random bytes can at worst end the stream. */
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -35,7 +35,7 @@ function decode(chunks: readonly Buffer[]): Buffer[] {
 const contents = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 20 })
 
 describe('frame decoder', () => {
-  test('frames come out as they went in, wherever the stream is cut', () => {
+  test('decodes the original frames wherever the stream is split', () => {
     fc.assert(
       fc.property(contents, fc.array(fc.nat(10_000), { maxLength: 40 }), (frames, places) => {
         const stream = Buffer.concat(frames.map(framed))
@@ -46,20 +46,20 @@ describe('frame decoder', () => {
     )
   })
 
-  test('frames come out when the stream comes byte by byte', () => {
+  test('decodes frames that arrive byte by byte', () => {
     const stream = Buffer.concat([framed(Buffer.from('first')), KEEP_ALIVE_FRAME, framed(Buffer.from('second'))])
     const bytes = Array.from(stream, (_byte, i) => stream.subarray(i, i + 1))
     expect(decode(bytes).map(String)).toEqual(['first', '', 'second'])
   })
 
-  test('what a frame held stays as it was while later frames come', () => {
+  test('does not overwrite a decoded frame when later frames arrive', () => {
     const first = Buffer.alloc(500, 1)
     const stream = Buffer.concat([framed(first), framed(Buffer.alloc(500, 2)), framed(Buffer.alloc(500, 3))])
     const decoded = decode([stream.subarray(0, 300), stream.subarray(300, 900), stream.subarray(900)])
     expect(decoded[0]?.equals(first)).toBe(true)
   })
 
-  test('bytes at random are frames, or end in MUSTER_PEER_BAD_FRAME', () => {
+  test('either decodes random bytes as frames or throws MUSTER_PEER_BAD_FRAME', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 10 }), (chunks) => {
         try {
@@ -74,13 +74,13 @@ describe('frame decoder', () => {
     )
   })
 
-  test('a frame of exactly the limit is taken, one byte more is refused before it is gathered', () => {
+  test('accepts a frame at the size limit and rejects a larger one before buffering it', () => {
     expect(decode([framed(Buffer.alloc(FRAME_BYTES_MAX))])).toHaveLength(1)
     const prefix = framed(Buffer.alloc(FRAME_BYTES_MAX + 1)).subarray(0, 4)
     expect(() => decode([prefix])).toThrow(expect.objectContaining({ code: 'MUSTER_PEER_BAD_FRAME' }))
   })
 
-  test('nothing is handed out after the owner has said no', () => {
+  test('stops emitting frames when the callback returns false', () => {
     const decoder = new FrameDecoder(FRAME_BYTES_MAX)
     const seen: string[] = []
     decoder.push(Buffer.concat([framed(Buffer.from('a')), framed(Buffer.from('b'))]), (content) => {
@@ -90,7 +90,7 @@ describe('frame decoder', () => {
     expect(seen).toEqual(['a'])
   })
 
-  test('a frame gathered from a million chunks costs one copy of its bytes', () => {
+  test('assembles a frame from a million chunks without quadratic copying', () => {
     const decoder = new FrameDecoder(1_000_000)
     const stream = framed(Buffer.alloc(1_000_000, 5))
     let frame: Buffer | undefined

@@ -1,4 +1,4 @@
-/** Members of different minds refuse each other by the name of what differs. */
+/** Tests that incompatible members reject each other's handshake with an error that names the mismatch. */
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -22,8 +22,8 @@ const bob: PeerIdentity = { ...alice, memberId: b }
 const everybody = { isMember: () => true, isRemoved: () => false }
 const fromAlice = handshakeRequestHeaders(alice, b)
 
-describe('greeting', () => {
-  test('two members of one cluster with the same settings agree', () => {
+describe('handshake request', () => {
+  test('is accepted between members of the same cluster with the same settings', () => {
     expect(checkHandshakeRequest(fromAlice, bob, everybody)).toEqual({ from: a, protocol: 4 })
   })
 
@@ -50,13 +50,13 @@ describe('greeting', () => {
     ['a protocol of no sense', { 'muster-protocol': 'x' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol', 'x']],
     ['a protocol upside down', { 'muster-protocol': '3-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
     ['a protocol zero', { 'muster-protocol': '0-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
-  ])('%s is refused', (_what, change, status, code, named) => {
+  ])('is rejected with an error that names the problem: %s', (_what, change, status, code, named) => {
     const refusal = checkHandshakeRequest({ ...fromAlice, ...change }, bob, everybody)
     expect(refusal).toMatchObject({ status, code })
     for (const part of named) expect(refusal).toHaveProperty('message', expect.stringContaining(part))
   })
 
-  test.each(Object.keys(fromAlice))('a greeting without %s is refused by that name', (header) => {
+  test.each(Object.keys(fromAlice))('is rejected without the %s header, and the error names that header', (header) => {
     const { [header]: _left, ...rest } = fromAlice
     expect(checkHandshakeRequest(rest, bob, everybody)).toEqual({
       status: 400,
@@ -65,41 +65,44 @@ describe('greeting', () => {
     })
   })
 
-  test('a stranger and a removed member are told which they are', () => {
+  test('returns 403 for an unknown member and 410 for a removed member', () => {
     const unknown = { isMember: () => false, isRemoved: () => false }
     const removed = { isMember: () => false, isRemoved: () => true }
     expect(checkHandshakeRequest(fromAlice, bob, unknown)).toMatchObject({ status: 403, code: 'MUSTER_PEER_UNKNOWN' })
     expect(checkHandshakeRequest(fromAlice, bob, removed)).toMatchObject({ status: 410, code: 'MUSTER_PEER_REMOVED' })
   })
 
-  test('a member of another cluster is not told whether it was removed from this one', () => {
+  test('reports a cluster mismatch, not a removal, to a member of another cluster', () => {
     const removed = { isMember: () => false, isRemoved: () => true }
     expect(checkHandshakeRequest({ ...fromAlice, 'muster-cluster-id': 'c2' }, bob, removed)).toMatchObject({
       code: 'MUSTER_PEER_CLUSTER',
     })
   })
 
-  test('a member that also speaks a later protocol meets us at the newest that both speak', () => {
+  test('negotiates the highest protocol version that both members support', () => {
     expect(checkHandshakeRequest({ ...fromAlice, 'muster-protocol': '1-9' }, bob, everybody)).toMatchObject({
       protocol: 4,
     })
   })
 
-  test('a member of 1.3.0 is welcome until the cluster has fences', () => {
+  test('is accepted from a 1.3.0 member until the cluster uses feature level 4 (fences)', () => {
     const released = { ...fromAlice, 'muster-protocol': '1-3' }
     const at = (inUse: number) => checkHandshakeRequest(released, { ...bob, levels: { inUse, agreed: 4 } }, everybody)
     expect([at(1), at(3)]).toMatchObject([{ protocol: 3 }, { protocol: 3 }])
     expect(at(4)).toMatchObject({ status: 409, code: 'MUSTER_PEER_PROTOCOL' })
   })
 
-  test.each(['1-1', '2-2'])('a member that speaks only the protocols %s is refused with the upgrade step', (range) => {
-    expect(checkHandshakeRequest({ ...fromAlice, 'muster-protocol': range }, bob, everybody)).toMatchObject({
-      code: 'MUSTER_PEER_PROTOCOL',
-      message: expect.stringMatching(/Upgrade it to 1.3.0 first, or stop all members/),
-    })
-  })
+  test.each(['1-1', '2-2'])(
+    'is rejected with upgrade instructions if the peer only supports protocol versions %s',
+    (range) => {
+      expect(checkHandshakeRequest({ ...fromAlice, 'muster-protocol': range }, bob, everybody)).toMatchObject({
+        code: 'MUSTER_PEER_PROTOCOL',
+        message: expect.stringMatching(/Upgrade it to 1.3.0 first, or stop all members/),
+      })
+    },
+  )
 
-  test('headers at random are refused with a status of 400 to 499, never more', () => {
+  test('returns a 4xx status and a short message when it rejects random headers', () => {
     const header = fc.oneof(fc.constantFrom('', '3-4', 'c1', 'a', 'b', '100', '1000'), fc.string())
     fc.assert(
       fc.property(fc.dictionary(fc.constantFrom(...Object.keys(fromAlice)), header), (headers) => {
@@ -114,10 +117,10 @@ describe('greeting', () => {
   })
 })
 
-describe('consent', () => {
+describe('handshake response', () => {
   const consent = handshakeResponseHeaders(bob, { from: a, protocol: 4, unknownPeerUrls: undefined })
 
-  test('the member that we meant is believed', () => {
+  test('is accepted from the member that was dialled', () => {
     expect(checkHandshakeResponse(consent, alice, b)).toBeUndefined()
   })
 
@@ -125,25 +128,25 @@ describe('consent', () => {
     ['another member', { 'muster-from': 'd' }, 'MUSTER_PEER_WRONG_MEMBER'],
     ['another cluster', { 'muster-cluster-id': 'c2' }, 'MUSTER_PEER_CLUSTER'],
     ['a protocol that we do not speak', { 'muster-protocol': '7-7' }, 'MUSTER_PEER_BAD_HANDSHAKE'],
-  ])('%s is not', (_what, change, code) => {
+  ])('is rejected if it names %s', (_what, change, code) => {
     expect(checkHandshakeResponse({ ...consent, ...change }, alice, b)).toMatchObject({ code })
   })
 
-  test('a server that upgrades without a word of ours is not', () => {
+  test('is rejected if the server upgrades the connection without the muster headers', () => {
     expect(checkHandshakeResponse({ upgrade: 'muster-raft' }, alice, b)).toMatchObject({
       code: 'MUSTER_PEER_BAD_HANDSHAKE',
     })
   })
 })
 
-describe('refusal', () => {
-  test('code and message arrive as they were sent', () => {
+describe('handshake rejection', () => {
+  test('keeps its code and message through serialization', () => {
     const refusal = checkHandshakeRequest({ ...fromAlice, 'muster-cluster-id': 'c2' }, bob, everybody)
     expect('status' in refusal && parseRejection(409, rejectionBody(refusal))).toEqual(refusal)
   })
 
   test.each(['', '<html>', '{}', '{"code":"NO_SUCH_CODE","message":"x"}', '{"code":1}', 'null', '[]'])(
-    'the answer %j of some other server is no refusal of ours',
+    'treats the body %j from a non-muster server as MUSTER_PEER_UNREACHABLE',
     (body) => {
       expect(parseRejection(502, body)).toEqual({
         status: 502,

@@ -1,4 +1,4 @@
-/** Asking a member who is in its cluster, before one is in it. Real sockets on loopback. */
+/** Tests fetching the member list from a peer before joining its cluster. Uses real sockets on loopback. */
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
@@ -20,7 +20,7 @@ async function answering(body: string, status = 200, clusterId = 'c1'): Promise<
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-test('a member of ours tells its cluster and its members', async () => {
+test('fetches the cluster id and the member list from a peer', async () => {
   const member = await new TestMember({ id: 'ffffffffffffff01' }).listen()
   closers.push(() => member.close())
   expect(await fetchListing(member.url, undefined, 5000)).toEqual({
@@ -37,7 +37,7 @@ test('a member of ours tells its cluster and its members', async () => {
   })
 })
 
-test('ids of 64 bits are read exactly, and a name cannot be taken for one', async () => {
+test('parses 64-bit ids exactly, and does not mistake text in a name for an id', async () => {
   const name = 'a "id":12 b'
   const url = await answering(`[{"id":18446744073709551615,"name":${JSON.stringify(name)}},{"id":1,"name":"x"}]`)
   const { members } = await fetchListing(url, undefined, 5000)
@@ -51,11 +51,11 @@ test.each([
   ['an id that is none', '[{"id":0}]', 200, 'c1'],
   ['another status', '[]', 500, 'c1'],
   ['no cluster id', '[]', 200, ''],
-] as const)('%s is no answer', async (_, body, status, clusterId) => {
+] as const)('rejects an invalid member list response: %s', async (_, body, status, clusterId) => {
   await expect(fetchListing(await answering(body, status, clusterId), undefined, 5000)).rejects.toThrow()
 })
 
-test('one that does not answer in time is no answer', async () => {
+test('fails when the peer does not respond in time', async () => {
   const server = createServer(() => {})
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
   closers.push(

@@ -1,4 +1,6 @@
-/** Members tell each other how they are: over real sockets, to members only, and whatever is answered. */
+/**
+ * Tests the status reports that members fetch from each other over real sockets: only members may fetch them, and any response is handled.
+ */
 import { expect, onTestFinished, test } from 'vitest'
 import { PeerClient } from '../../src/peer/client.ts'
 import { handshakeRequestHeaders } from '../../src/peer/handshake.ts'
@@ -28,7 +30,7 @@ function askerOf(...urls: readonly string[]): PeerClient {
   return member
 }
 
-test('a member hears what another one tells of itself, again and again', async () => {
+test("a member can repeatedly fetch a peer's report and request a leadership transfer", async () => {
   const { asked, url } = await reporting()
   const member = askerOf(url)
   expect(await member.report(17, 2_000)).toEqual(REPORT)
@@ -37,12 +39,15 @@ test('a member hears what another one tells of itself, again and again', async (
   expect(await member.handOver(2_000)).toBe('c')
 })
 
-test.each([null, 'waiting'])('a report keeps the start reason %s, and which alarms are warnings', (starting) => {
-  const report = { ...REPORT, starting, alarms: [{ code: 'MUSTER_STALE', text: 'stale', isWarning: true }] }
-  expect(parseReport(JSON.stringify(report))).toEqual(report)
-})
+test.each([null, 'waiting'])(
+  'parsing a report preserves the startup status %s and the warning flag of alarms',
+  (starting) => {
+    const report = { ...REPORT, starting, alarms: [{ code: 'MUSTER_STALE', text: 'stale', isWarning: true }] }
+    expect(parseReport(JSON.stringify(report))).toEqual(report)
+  },
+)
 
-test('strangers are told nothing, and change nothing', async () => {
+test('a non-member can neither fetch a report nor trigger a leadership transfer', async () => {
   const { asked, url } = await reporting(false)
   const member = askerOf(url)
   expect(await member.report(0, 2_000)).toBeUndefined()
@@ -52,7 +57,7 @@ test('strangers are told nothing, and change nothing', async () => {
   expect(asked).toEqual([])
 })
 
-test('a caller that is not yet known as a member gets no report, though it names its peer URLs', async () => {
+test('a caller that is not yet a known member gets no report, even if it advertises peer URLs', async () => {
   const { asked, url } = await reporting(false)
   const identity = { ...new TestMember({ id: 'a' }).identity, peerUrls: ['http://127.0.0.1:1'] }
   const headers = handshakeRequestHeaders(identity, memberId('b'))
@@ -61,7 +66,7 @@ test('a caller that is not yet known as a member gets no report, though it names
   expect(asked).toEqual([])
 })
 
-test('the next URL counts when somebody else is at the first', async () => {
+test('the client tries the next URL when a different server responds at the first', async () => {
   const other = await serverThat((_request, response) => response.writeHead(404).end())
   const { url } = await reporting()
   expect(await askerOf(other).report(0, 2_000)).toBeUndefined()
@@ -81,12 +86,12 @@ test.each([
     JSON.stringify({ ...REPORT, figures: { ...REPORT.figures, values: { reads: new Array(2_000).fill(1) } } }),
   ],
   ['more than anybody reads', `{"role":"${'x'.repeat(5_000_000)}"}`],
-])('a member that answers %s has not answered', async (_, body) => {
+])('the client returns no report when the response is invalid: %s', async (_, body) => {
   const url = await serverThat((_request, response) => response.end(body))
   expect(await askerOf(url).report(0, 2_000)).toBeUndefined()
 })
 
-test('a member that never answers is waited for no longer than was said, and is asked anew', async () => {
+test('a report request times out when the peer hangs, and the next request succeeds', async () => {
   let isStuck = true
   const url = await serverThat((_request, response) => {
     if (!isStuck) response.end(JSON.stringify(REPORT))
@@ -97,7 +102,7 @@ test('a member that never answers is waited for no longer than was said, and is 
   expect(await member.report(0, 2_000)).toEqual(REPORT)
 })
 
-test('gives up on a connection that is never established', async () => {
+test('a report request times out when the connection is never established', async () => {
   // The TLS handshake hangs, as the TCP handshake does with a machine that is gone.
   const blackHole = await new TcpProxy(() => 0).listen()
   onTestFinished(() => blackHole.close())

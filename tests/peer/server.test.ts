@@ -1,4 +1,7 @@
-/** The peer listener: whom it refuses, what it shows, and that strangers do no harm. Real sockets on loopback. */
+/**
+ * Tests the peer listener: which connections it rejects, which endpoints it serves, and that unknown clients cannot disrupt it. Uses real
+ * sockets on loopback.
+ */
 
 import { connect, type Socket } from 'node:net'
 import fc from 'fast-check'
@@ -82,8 +85,8 @@ async function pair(
   return { a, b, fine }
 }
 
-describe('a member of the wrong kind', () => {
-  test('a fourth process with another cluster id is refused by name at both ends, and harms nothing', async () => {
+describe('an incompatible peer', () => {
+  test('is rejected for a different cluster id, which both ends log, without disrupting the cluster', async () => {
     const { a, b, fine } = await pair()
     const stranger = await member({ id: 'd', clusterId: 'c2' })
     stranger.meet(a, b)
@@ -110,14 +113,14 @@ describe('a member of the wrong kind', () => {
     expect(b.server.connected()).toEqual([])
   })
 
-  test('a dialler that means another member than the one that listens is told so', async () => {
+  test('gets MUSTER_PEER_WRONG_MEMBER when it dials the URL of a different member', async () => {
     const a = await member({ id: 'a' })
     const b = await member({ id: 'b' })
     a.transport.setRemotes(new Map([[memberId('d'), [b.url]]]))
     await eventually('a is told', () => a.transport.status()[0]?.lastFailure?.code === 'MUSTER_PEER_WRONG_MEMBER')
   })
 
-  test('its refusals are logged once in a while, not once each', async () => {
+  test('causes only one log line when it is rejected repeatedly', async () => {
     const a = await member({ id: 'a', limits: { backoffMsMin: 1, backoffMsMax: 1 } })
     let asked = 0
     const b = await member({ id: 'b', isMember: () => ++asked < 0 })
@@ -127,8 +130,8 @@ describe('a member of the wrong kind', () => {
   })
 })
 
-describe('a stranger', () => {
-  test('that sends bytes at random is closed, with one line in the log, and harms nothing', async () => {
+describe('an unknown client', () => {
+  test('is disconnected after sending random bytes, with rate-limited logging and no effect on peers', async () => {
     const { a, fine } = await pair()
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ minLength: 20, maxLength: 2_000 }), async (bytes) => {
@@ -146,7 +149,7 @@ describe('a stranger', () => {
     ['nothing', ''],
     ['half a request', 'GET /muster/v1/peer/stream HTTP/1.1\r\nhost: x\r\n'],
     ['a single byte', 'G'],
-  ])('that sends %s is closed after a while', async (_what, text) => {
+  ])('is disconnected after a timeout if it sends %s', async (_what, text) => {
     const { a, fine } = await pair({ limits: { requestHeadMs: 100 } })
     const stranger = new Stranger(a)
     if (text !== '') stranger.say(text)
@@ -164,7 +167,7 @@ describe('a stranger', () => {
     ['GET', '/'],
     ['GET', '/members/'],
     ['GET', '/%zz'],
-  ])('that asks for %s %s gets 404', async (method, path) => {
+  ])('gets 404 for %s %s', async (method, path) => {
     const a = await member({ id: 'a' })
     const body = method === 'PUT' || method === 'POST' ? 'value=x' : undefined
     const headers = body === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' }
@@ -178,7 +181,7 @@ describe('a stranger', () => {
     ['another path', upgradeRequest(handshakeRequestHeaders(identityOf('b'), memberId('a')), '/members'), 404],
     ['another verb', upgradeRequest(handshakeRequestHeaders(identityOf('b'), memberId('a')), undefined, 'PUT'), 404],
     ['no handshake', upgradeRequest({}), 400],
-  ])('that asks for an upgrade with %s is refused', async (_what, request, status) => {
+  ])('is rejected when it requests an upgrade with %s', async (_what, request, status) => {
     const a = await member({ id: 'a' })
     const answer = await new Stranger(a).say(request).closed()
     expect(answer).toMatch(new RegExp(`^HTTP/1.1 ${status} `))
@@ -187,7 +190,7 @@ describe('a stranger', () => {
     })
   })
 
-  test('is turned away when there are too many', async () => {
+  test('is disconnected when the connection limit is reached', async () => {
     const { a, fine } = await pair({ limits: { connectionsMax: 3 } })
     const strangers = Array.from({ length: 10 }, () => new Stranger(a))
     await eventually('most are closed', () => strangers.filter(({ isClosed }) => isClosed).length >= 8)
@@ -195,7 +198,7 @@ describe('a stranger', () => {
     await fine()
   })
 
-  test('that resets its connection at any moment harms nothing', async () => {
+  test('does not affect peers by resetting its connection at any stage', async () => {
     const { a, fine } = await pair()
     const request = upgradeRequest(
       handshakeRequestHeaders({ ...identityOf('e'), clusterId: 'c2', heartbeatMs: 1, electionMs: 1 }, memberId('a')),
@@ -211,7 +214,7 @@ describe('a stranger', () => {
   })
 })
 
-describe('a stream', () => {
+describe('an inbound stream', () => {
   const identity = identityOf('b')
   const greeting = upgradeRequest(handshakeRequestHeaders(identity, memberId('a')))
 
@@ -238,7 +241,7 @@ describe('a stream', () => {
   test.each<[string, string, Uint8Array]>([
     ['a message of no sense', 'MUSTER_PEER_BAD_MESSAGE', frames(Buffer.from('no message'))],
     ['a frame of 4 GiB', 'MUSTER_PEER_BAD_FRAME', Buffer.alloc(4, 0xff)],
-  ])('that carries %s is closed with one line in the log', async (_what, code, bytes) => {
+  ])('is closed with one log line when it carries %s', async (_what, code, bytes) => {
     const a = await member({ id: 'a' })
     const dialler = new Stranger(a).say(greeting)
     await eventually('it is accepted', () => a.server.connected().length === 1)
@@ -250,7 +253,7 @@ describe('a stream', () => {
     expect(a.received).toEqual([])
   })
 
-  test('that carries a good frame and then a bad one hands on the good one only', async () => {
+  test('delivers only the frames before the first invalid one', async () => {
     const a = await member({ id: 'a' })
     const good = Buffer.concat(new FrameEncoder().encode([append('b', 'a', 0, [entry(1, 1, 'x')])]).parts)
     const dialler = new Stranger(a).say(
@@ -260,7 +263,7 @@ describe('a stream', () => {
     expect(a.received).toHaveLength(1)
   })
 
-  test('whose dialler has said all it had to say is closed at once', async () => {
+  test('is closed immediately when the dialler half-closes the socket', async () => {
     const a = await member({ id: 'a', limits: { keepAliveTimeoutMs: 600_000 } })
     const dialler = new Stranger(a).say(greeting)
     await eventually('it is accepted', () => a.server.connected().length === 1)
@@ -270,7 +273,7 @@ describe('a stream', () => {
     expect(a.log.matching('warn', 'closed the stream')).toEqual([])
   })
 
-  test('is replaced by a newer one of the same member', async () => {
+  test('is replaced by a newer stream from the same member', async () => {
     const a = await member({ id: 'a', limits: { keepAliveTimeoutMs: 600_000 } })
     const first = new Stranger(a).say(greeting)
     await eventually('it is accepted', () => a.server.connected().length === 1)
@@ -283,7 +286,7 @@ describe('a stream', () => {
   })
 })
 
-describe('the pages', () => {
+describe('HTTP endpoints on the peer port', () => {
   test('/members shows ids as decimal numbers of up to 64 bits, as etcd does', async () => {
     const a = await member({ id: '2bb6db8b73f33890' })
     const response = await fetch(`${a.url}/members`)
@@ -295,7 +298,7 @@ describe('the pages', () => {
     )
   })
 
-  test('/version shows what it was given', async () => {
+  test('/version returns the configured versions', async () => {
     const a = await member({ id: 'a' })
     const response = await fetch(`${a.url}/version`)
     expect(response.headers.get('content-type')).toBe('application/json')
@@ -304,7 +307,7 @@ describe('the pages', () => {
 })
 
 describe('listening', () => {
-  test('a port in use is the error of listen, and what was opened in the same call is closed', async () => {
+  test('listen() fails if a port is in use, and closes the listeners that it had already opened', async () => {
     const a = await member({ id: 'a' })
     const b = new TestMember({ id: 'b' })
     closers.push(() => b.close())
@@ -315,7 +318,7 @@ describe('listening', () => {
     expect(b.server.addresses()).toHaveLength(1)
   })
 
-  test('closing ends every connection, also those that said nothing', async () => {
+  test('close() ends every connection, including those that never sent a complete request', async () => {
     const { a } = await pair({ limits: NO_TIMEOUTS })
     const strangers = [new Stranger(a), new Stranger(a).say('GET / HT')]
     await eventually('they are connected', () => strangers.every(({ socket }) => socket.readyState === 'open'))

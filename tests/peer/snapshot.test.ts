@@ -1,4 +1,7 @@
-/** Snapshots on a stream of their own: whole or not at all, at the pace of the slower end, one at a time. */
+/**
+ * Tests snapshot transfers, which use a separate stream. A transfer is all or nothing, runs at the speed of the slower end, and only one
+ * runs per peer.
+ */
 
 import { connect } from 'node:net'
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -110,8 +113,8 @@ function gatedSink(): {
 
 const MESSAGE = installSnapshot('a', 'b', 42)
 
-describe('a snapshot', () => {
-  test('arrives byte by byte as it was, with the offer of its source', async () => {
+describe('a snapshot transfer', () => {
+  test('delivers the exact bytes, with the metadata that the source provided', async () => {
     const chunks = Array.from({ length: 50 }, (_, i) => Buffer.alloc(1 + i * 977, i))
     const newer = installSnapshot('a', 'b', 43)
     const inner = chunkSource(chunks)
@@ -132,7 +135,7 @@ describe('a snapshot', () => {
     expect(b.received).toEqual([])
   })
 
-  test('of a term that is over is not sent, and the core hears that it failed', async () => {
+  test('is reported as failed without sending when the source declines because the term has ended', async () => {
     const { sink, staged } = collectingSink()
     const { a, b } = await pair({ source: { open: async () => undefined } }, { sink })
     a.transport.sendSnapshot(b.id, MESSAGE)
@@ -148,7 +151,7 @@ describe('a snapshot', () => {
     expect(staged[0]?.bytes).toHaveLength(0)
   })
 
-  test('moves at the pace of the sink, and messages pass it meanwhile', async () => {
+  test('applies backpressure from the sink and does not block other messages', async () => {
     const gated = gatedSink()
     const watched = watchedSource(Buffer.alloc(64 * 1024, 1), 2_000)
     const { a, b } = await pair({ source: watched.source }, { sink: gated.sink })
@@ -170,7 +173,7 @@ describe('a snapshot', () => {
     expect(watched.isLetGo).toBe(true)
   })
 
-  test('that the sink does not keep is reported as not arrived', async () => {
+  test('is reported as failed when the sink discards the snapshot', async () => {
     const sink: SnapshotSink = {
       async stage(_from, _message, chunks) {
         for await (const _chunk of chunks);
@@ -183,7 +186,7 @@ describe('a snapshot', () => {
     expect(a.log.matching('warn', 'MUSTER_PEER_SNAPSHOT_REFUSED')).toHaveLength(1)
   })
 
-  test('whose checksum is wrong is reported as not arrived, with the reason of the sink', async () => {
+  test("is reported as failed, with the sink's error, when the checksum is wrong", async () => {
     const sink: SnapshotSink = {
       async stage(_from, _message, chunks) {
         for await (const _chunk of chunks);
@@ -198,7 +201,7 @@ describe('a snapshot', () => {
     )
   })
 
-  test('that the sink refuses at once is not sent to its end', async () => {
+  test('stops early when the sink rejects the snapshot immediately', async () => {
     const watched = watchedSource(Buffer.alloc(64 * 1024, 1), 100_000)
     const { a, b } = await pair({ source: watched.source }, { sink: { stage: async () => false } })
     a.transport.sendSnapshot(b.id, MESSAGE)
@@ -207,7 +210,7 @@ describe('a snapshot', () => {
     expect(watched.asked).toBeLessThan(1_000)
   })
 
-  test('whose connection breaks fails at both ends, and the view is let go of', async () => {
+  test('fails at both ends and releases the source when the connection breaks', async () => {
     const gated = gatedSink()
     const watched = watchedSource(Buffer.alloc(64 * 1024, 1), 100_000)
     const { a, b, proxy } = await pair({ source: watched.source }, { sink: gated.sink })
@@ -220,7 +223,7 @@ describe('a snapshot', () => {
     await eventually('the view is let go of', () => watched.isLetGo)
   })
 
-  test('whose source fails half-way is not taken for whole', async () => {
+  test('fails at both ends when the source throws midway', async () => {
     const source: SnapshotSource = {
       open: async (offer) => ({
         offer,
@@ -239,14 +242,14 @@ describe('a snapshot', () => {
     await eventually('the sink is told', () => gated.failure() !== undefined)
   })
 
-  test('whose view cannot be opened is reported as not arrived', async () => {
+  test('is reported as failed when the source cannot be opened', async () => {
     const source: SnapshotSource = { open: () => Promise.reject(new Error('no view')) }
     const { a, b } = await pair({ source }, {})
     a.transport.sendSnapshot(b.id, MESSAGE)
     expect(await told(a)).toBe(false)
   })
 
-  test('whose source stands still is given up by its sender', async () => {
+  test('is aborted by the sender when the source stalls', async () => {
     const source: SnapshotSource = {
       open: async (offer) => ({
         offer,
@@ -265,7 +268,7 @@ describe('a snapshot', () => {
     await eventually('the sink is told', () => gated.failure() !== undefined)
   })
 
-  test('whose sender stands still is given up by its receiver', async () => {
+  test('is aborted by the receiver when the sender stalls', async () => {
     const gated = gatedSink()
     gated.open()
     const { a, b, proxy } = await pair(
@@ -279,7 +282,7 @@ describe('a snapshot', () => {
     expect(gated.failure()).toMatchObject({ code: 'MUSTER_PEER_SILENT' })
   })
 
-  test('that the sink takes long to work through is waited for', async () => {
+  test('does not time out while the sink is slowly processing a chunk', async () => {
     let chunksTaken = 0
     const sink: SnapshotSink = {
       async stage(_from, _message, chunks) {
@@ -301,8 +304,8 @@ describe('a snapshot', () => {
   })
 })
 
-describe('a slow snapshot', () => {
-  test('that moves now and then is not given up by either end', async () => {
+describe('a slow snapshot transfer', () => {
+  test('does not time out at either end as long as it makes progress', async () => {
     const limits = { snapshotIdleMs: 400 }
     const source: SnapshotSource = {
       open: async (offer) => ({
@@ -324,8 +327,8 @@ describe('a slow snapshot', () => {
   })
 })
 
-describe('one at a time', () => {
-  test('a second snapshot to the same remote is refused while one is on its way', async () => {
+describe('concurrent snapshot transfers', () => {
+  test('a second snapshot to the same peer is rejected while the first is being sent', async () => {
     const gated = gatedSink()
     const { a, b } = await pair({ source: chunkSource([Buffer.alloc(10)]) }, { sink: gated.sink })
     a.transport.sendSnapshot(b.id, MESSAGE)
@@ -339,7 +342,7 @@ describe('one at a time', () => {
     expect(a.snapshots[2]).toEqual({ id: 'b', ok: true })
   })
 
-  test('a second snapshot from the same member is refused while one is on its way in', async () => {
+  test('a second snapshot from the same peer is rejected while the first is being received', async () => {
     const gated = gatedSink()
     const { a, b } = await pair({ source: chunkSource([Buffer.alloc(10)]) }, { sink: gated.sink })
     a.transport.sendSnapshot(b.id, MESSAGE)
@@ -364,14 +367,14 @@ async function post(to: TestMember, headers: Record<string, string>): Promise<Re
   })
 }
 
-describe('a snapshot from a stranger', () => {
+describe('an invalid snapshot request', () => {
   const greeting = handshakeRequestHeaders(identityOf('a'), memberId('b'))
 
   test.each([
     ['another cluster', { 'muster-cluster-id': 'c2' }, 409, 'MUSTER_PEER_CLUSTER'],
     ['a message of no sense', { 'muster-message': 'AAAA' }, 400, 'MUSTER_PEER_BAD_MESSAGE'],
     ['no message', { 'muster-message': '' }, 400, 'MUSTER_PEER_BAD_MESSAGE'],
-  ])('with %s is refused before the sink hears of it', async (_what, headers, status, code) => {
+  ])('is rejected before it reaches the sink if it has %s', async (_what, headers, status, code) => {
     const { sink, staged } = collectingSink()
     const b = await member({ id: 'b', sink })
     const response = await post(b, { ...greeting, ...headers })
@@ -381,7 +384,7 @@ describe('a snapshot from a stranger', () => {
     expect(staged).toEqual([])
   })
 
-  test('that the sink has heard enough of is answered with the reason', async () => {
+  test("gets 422 with the sink's error when the sink throws", async () => {
     const sink: SnapshotSink = {
       async stage(_from, _message, chunks) {
         for await (const _chunk of chunks) throw new Error('format 9 is not known here')
@@ -397,7 +400,7 @@ describe('a snapshot from a stranger', () => {
     })
   })
 
-  test('that ends before its body does is not taken for whole', async () => {
+  test('fails in the sink when the connection ends before the body is complete', async () => {
     const gated = gatedSink()
     gated.open()
     const b = await member({ id: 'b', sink: gated.sink })
@@ -416,8 +419,8 @@ describe('a snapshot from a stranger', () => {
   })
 })
 
-describe('closing', () => {
-  test('the sender that closes gives its snapshot up, and the view with it', async () => {
+describe('closing during a snapshot transfer', () => {
+  test('closing the sender aborts the transfer and releases the source', async () => {
     const gated = gatedSink()
     const watched = watchedSource(Buffer.alloc(64 * 1024, 1), 100_000)
     const { a, b } = await pair(
@@ -431,7 +434,7 @@ describe('closing', () => {
     expect(a.snapshots).toEqual([])
   })
 
-  test('a view that opens after the snapshot was abandoned is let go of', async () => {
+  test('a source that finishes opening after the transfer was aborted is released', async () => {
     const watched = watchedSource(Buffer.alloc(10), 5)
     let open = (): void => {}
     const gate = new Promise<void>((resolve) => {
@@ -450,7 +453,7 @@ describe('closing', () => {
     await eventually('the view is let go of', () => watched.isLetGo)
   })
 
-  test('such a view may be unreadable without ending the process', async () => {
+  test('a read error in the source of an aborted transfer causes no unhandled rejection', async () => {
     const unhandled = vi.fn()
     process.on('unhandledRejection', unhandled)
     onTestFinished(() => void process.off('unhandledRejection', unhandled))
@@ -465,7 +468,7 @@ describe('closing', () => {
     expect(unhandled).not.toHaveBeenCalled()
   })
 
-  test('a snapshot to a member that left the cluster is given up and reported', async () => {
+  test('a transfer to a member that left the cluster is aborted and reported as failed', async () => {
     const gated = gatedSink()
     const { a, b } = await pair({ source: chunkSource([Buffer.alloc(10)]) }, { sink: gated.sink })
     a.transport.sendSnapshot(b.id, MESSAGE)
@@ -474,7 +477,7 @@ describe('closing', () => {
     expect(await told(a)).toBe(false)
   })
 
-  test('the receiver that closes breaks the snapshot, and does not wait for a sink that hangs', async () => {
+  test('closing the receiver aborts the transfer without waiting for a hung sink', async () => {
     const gated = gatedSink()
     const { a, b } = await pair(
       { limits: NO_TIMEOUTS, source: chunkSource([Buffer.alloc(10)]) },

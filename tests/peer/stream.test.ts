@@ -1,11 +1,11 @@
-/** A stream whose socket has ended says that it takes nothing more: what is not taken may be sent again elsewhere. */
+/** Tests that a stream refuses writes after its socket has ended, so that the caller can safely resend those frames elsewhere. */
 import { Duplex } from 'node:stream'
 import { expect, test } from 'vitest'
 import { PeerError } from '../../src/peer/errors.ts'
 import { PEER_LIMITS } from '../../src/peer/options.ts'
 import { Stream } from '../../src/peer/stream.ts'
 
-test('frames are taken until the socket ends, and not behind that', () => {
+test('write() returns true while the stream is open and false after it is closed', () => {
   const written: Buffer[] = []
   const socket = new Duplex({
     read: () => {},

@@ -1,4 +1,4 @@
-/** The transport over sockets keeps the contract that the simulator's network keeps. */
+/** Runs the transport contract tests, which the simulator's network also passes, against the socket transport. */
 import type { MemberId } from '../../src/raft/types.ts'
 import { type ContractMember, type ContractWorld, transportContract } from '../contract/transport.ts'
 import { eventually } from '../support/eventually.ts'

@@ -1,4 +1,4 @@
-/** Streams to remotes: how they are opened, watched, bounded, lost and found again. Real sockets on loopback. */
+/** Tests outbound peer streams: dialling, keep-alives, queue limits, disconnects and reconnects. Uses real sockets on loopback. */
 
 import { spawn } from 'node:child_process'
 import { createServer, type Server } from 'node:http'
@@ -51,7 +51,7 @@ function indexes(messages: readonly Message[]): number[] {
 }
 
 describe('dialling', () => {
-  test('a stream that was cut is dialled again at once, without back-off, and nobody is said to be gone', async () => {
+  test('a broken stream is redialled without backoff, and the peer is not reported as gone', async () => {
     const a = await member({ id: 'a', limits: { backoffMsMin: 60_000, backoffMsMax: 60_000 } })
     const b = await member({ id: 'b' })
     const proxy = await proxyTo(() => b.port)
@@ -67,7 +67,7 @@ describe('dialling', () => {
     expect(a.connections).toBe(2)
   })
 
-  test('a stream that broke soon after it opened is dialled again with back-off only', async () => {
+  test('a stream that broke soon after opening is redialled only after a backoff', async () => {
     const a = await member({ id: 'a', limits: { stableStreamMs: 60_000, backoffMsMin: 60_000, backoffMsMax: 60_000 } })
     const b = await member({ id: 'b' })
     const proxy = await proxyTo(() => b.port)
@@ -82,7 +82,7 @@ describe('dialling', () => {
     expect(proxy.accepted).toBe(1)
   })
 
-  test('a member that dials us is dialled at once, though it was not there before', async () => {
+  test('an inbound connection from a peer ends the backoff for dialling that peer', async () => {
     const a = await member({ id: 'a', limits: { backoffMsMin: 60_000, backoffMsMax: 60_000 } })
     const port = await deadPort()
     dial(a, 'b', `http://127.0.0.1:${port}`)
@@ -93,7 +93,7 @@ describe('dialling', () => {
     await connected(a, 'b')
   })
 
-  test('a member that was never reached is not said to be gone', async () => {
+  test('a peer that was never reached is not reported as gone', async () => {
     const a = await member({ id: 'a', limits: { backoffMsMin: 1, backoffMsMax: 1 } })
     const proxy = await proxyTo(() => 0)
     const { url } = proxy
@@ -106,14 +106,14 @@ describe('dialling', () => {
     expect(a.gone).toEqual([])
   })
 
-  test('the URLs of a remote are tried in turn', async () => {
+  test('the URLs of a peer are tried one after another', async () => {
     const a = await member({ id: 'a', limits: { backoffMsMin: 60_000, backoffMsMax: 60_000 } })
     const b = await member({ id: 'b' })
     dial(a, 'b', `http://127.0.0.1:${await deadPort()}`, 'http://[bad', b.url)
     await connected(a, 'b')
   })
 
-  test('a member is gone only when nobody listens at any of its URLs', async () => {
+  test('a peer is reported as gone only when all of its URLs refuse connections', async () => {
     const a = await member({ id: 'a', limits: { dialTimeoutMs: 100 } })
     const b = await member({ id: 'b' })
     const silent = await proxyTo(() => 0)
@@ -128,7 +128,7 @@ describe('dialling', () => {
   })
 
   test.each(['not a url', 'unix:///tmp/x', 'http://127.0.0.1:1/path', 'ftp://127.0.0.1:1', ''])(
-    'the URL %j is a failure to connect, and no more than that',
+    'the invalid URL %j is treated as an ordinary connection failure',
     async (url) => {
       const a = await member({ id: 'a' })
       dial(a, 'b', url)
@@ -136,7 +136,7 @@ describe('dialling', () => {
     },
   )
 
-  test('an attempt that is not answered ends after its time', async () => {
+  test('a dial attempt that gets no response times out and closes its socket', async () => {
     const a = await member({ id: 'a', limits: { dialTimeoutMs: 50 } })
     const silent = await proxyTo(() => 0)
     dial(a, 'b', silent.url)
@@ -144,7 +144,7 @@ describe('dialling', () => {
     await eventually('its sockets are closed', () => silent.accepted >= 3 && silent.open <= 1)
   })
 
-  test('the log names a failure once, however often it is met', async () => {
+  test('a repeated dial failure is logged only once', async () => {
     const a = await member({ id: 'a', limits: { dialTimeoutMs: 10, backoffMsMin: 1, backoffMsMax: 1 } })
     const silent = await proxyTo(() => 0)
     dial(a, 'b', silent.url)
@@ -152,27 +152,27 @@ describe('dialling', () => {
     expect(a.log.matching('warn', 'MUSTER_PEER_UNREACHABLE')).toHaveLength(1)
   })
 
-  describe('a server that is no member', () => {
+  describe('a server that is not the expected member', () => {
     async function serve(server: Server): Promise<string> {
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
       closers.push(() => new Promise((resolve) => server.close(resolve).closeAllConnections()))
       return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
     }
 
-    test('answers with a page: that is no handshake', async () => {
+    test('the dial fails when the server returns an ordinary 200 response', async () => {
       const a = await member({ id: 'a' })
       dial(a, 'b', await serve(createServer((_request, response) => response.end('hello'))))
       await eventually('it fails', () => statusOf(a, 'b').lastFailure?.message.includes('status 200'))
     })
 
-    test('answers with a page without end: no more than the first bytes are read', async () => {
+    test('the dial fails without reading the whole body when the response never ends', async () => {
       const a = await member({ id: 'a', limits: { dialTimeoutMs: 600_000 } })
       const url = await serve(createServer((_request, response) => void response.write('x'.repeat(100_000))))
       dial(a, 'b', url)
       await eventually('it fails', () => statusOf(a, 'b').lastFailure?.code === 'MUSTER_PEER_UNREACHABLE')
     })
 
-    test('upgrades as another member: that is not the expected member', async () => {
+    test('the dial fails when the server completes the handshake with a different member id', async () => {
       const a = await member({ id: 'a' })
       const server = createServer()
       server.on('upgrade', (_request, socket) => {
@@ -187,7 +187,7 @@ describe('dialling', () => {
       await eventually('it fails', () => statusOf(a, 'b').lastFailure?.code === 'MUSTER_PEER_WRONG_MEMBER')
     })
 
-    test('answers with bytes at random', async () => {
+    test('the dial fails when the server responds with garbage bytes', async () => {
       const a = await member({ id: 'a' })
       const server = createTcpServer((socket) => {
         socket.on('error', () => {}).resume()
@@ -202,7 +202,7 @@ describe('dialling', () => {
 })
 
 describe('sending', () => {
-  test('what one call sends to one remote is one frame', async () => {
+  test('messages sent to one peer in one call share a frame', async () => {
     const frames: number[] = []
     const a = await member({ id: 'a' })
     const b = await member({ id: 'b', onReceive: (messages) => void frames.push(messages.length) })
@@ -214,7 +214,7 @@ describe('sending', () => {
     expect(frames).toEqual([3, 1])
   })
 
-  test('a remote that does not read: the queue keeps its bound, the rest is dropped and said, and order stands', async () => {
+  test('when a peer stops reading, the queue stays bounded, drops are reported and order is preserved', async () => {
     const sendQueueBytesMax = 4_000_000
     const a = await member({ id: 'a', limits: { sendQueueBytesMax } })
     const b = await member({ id: 'b' })
@@ -246,7 +246,7 @@ describe('sending', () => {
     expect(b.received).toHaveLength(sentMessages)
   })
 
-  test('unreachable is said once for all that one turn dropped', async () => {
+  test('a peer is reported as unreachable once for all messages dropped in one event loop iteration', async () => {
     const a = await member({ id: 'a' })
     dial(a, 'b', `http://127.0.0.1:${await deadPort()}`)
     for (let i = 0; i < 50; i++) a.transport.send([heartbeat('a', 'b', i)])
@@ -255,7 +255,7 @@ describe('sending', () => {
     expect(statusOf(a, 'b').traffic.droppedMessages).toBe(50)
   })
 
-  test('proposals that were never handed to a socket are named, so that they may be made again; one that is too long is not', async () => {
+  test('proposals that never reached a socket are returned for retry, unless they are too large', async () => {
     const a = await member({ id: 'a', limits: { frameBytesMax: 1_000 } })
     dial(a, 'b', `http://127.0.0.1:${await deadPort()}`)
     const from = memberId('a')
@@ -294,7 +294,7 @@ describe('sending', () => {
     expect(statusOf(c, 'b').traffic.droppedMessages).toBe(2)
   })
 
-  test('messages that do not fit one frame together travel apart; one that fits none is dropped and named', async () => {
+  test('a large batch is split across frames, and a message too large for a frame is dropped and logged', async () => {
     const a = await member({ id: 'a', limits: { frameBytesMax: 1_000 } })
     const b = await member({ id: 'b' })
     a.meet(b)
@@ -324,10 +324,10 @@ describe('sending', () => {
   })
 })
 
-describe('watching', () => {
+describe('keep-alives', () => {
   const limits = { keepAliveMs: 20, keepAliveTimeoutMs: 200 }
 
-  test('an idle stream stays, and its round trip is measured', async () => {
+  test('an idle stream stays open, and its round-trip time is measured', async () => {
     const a = await member({ id: 'a', limits })
     const b = await member({ id: 'b', limits })
     a.meet(b)
@@ -353,7 +353,7 @@ describe('watching', () => {
     expect(a.gone).toEqual([])
   })
 
-  test('a stream on which bytes move slowly behind a full queue is not taken for dead', async () => {
+  test('a slow stream with a full queue does not time out while bytes are moving', async () => {
     const a = await member({ id: 'a', limits })
     const b = await member({ id: 'b', limits })
     const proxy = await proxyTo(() => b.port)
@@ -374,7 +374,7 @@ describe('watching', () => {
     expect(wasEverEmpty).toBe(false)
   })
 
-  test('a process that was asleep does not blame the others for the silence', async () => {
+  test('a blocked event loop does not make a member time out its peers', async () => {
     const a = await member({ id: 'a', limits })
     const b = await member({ id: 'b', limits })
     a.meet(b)
@@ -392,7 +392,7 @@ describe('watching', () => {
 })
 
 describe('membership', () => {
-  test('a member that was removed hears so, and by whom', async () => {
+  test('a removed member is notified of its removal and of which peer reported it', async () => {
     const a = await member({ id: 'a' })
     const b = await member({ id: 'b', isMember: () => false, isRemoved: (id) => id === 'a' })
     a.meet(b)
@@ -401,7 +401,7 @@ describe('membership', () => {
     expect(a.log.matching('warn', 'MUSTER_PEER_REMOVED')).toHaveLength(1)
   })
 
-  test('a member that leaves the cluster loses its stream to us, and is a stranger from then on', async () => {
+  test('a member that leaves the cluster is disconnected and then rejected as unknown', async () => {
     const members = new Set(['a', 'b'])
     const a = await member({ id: 'a' })
     const b = await member({ id: 'b', isMember: (id) => members.has(id) })
@@ -414,7 +414,7 @@ describe('membership', () => {
     expect(b.server.connected()).toEqual([])
   })
 
-  test('a member is not dialled under its own id', async () => {
+  test('a member does not dial itself', async () => {
     const a = await member({ id: 'a' })
     a.meet(a)
     expect(a.transport.status()).toEqual([])
@@ -422,7 +422,7 @@ describe('membership', () => {
 })
 
 describe('closing', () => {
-  test('nothing is left that keeps the process alive', async () => {
+  test('close() leaves no handle that keeps the process alive', async () => {
     const script = new URL('../support/peer-process.ts', import.meta.url)
     const child = spawn(process.execPath, [fileURLToPath(script)], { stdio: ['ignore', 'pipe', 'inherit'] })
     closers.push(async () => void child.kill('SIGKILL'))
@@ -435,7 +435,7 @@ describe('closing', () => {
     expect(output).toBe('connected\nstaged\nclosed\n')
   })
 
-  test('what was sent just before arrives', async () => {
+  test('messages sent just before close() are delivered', async () => {
     const a = await member({ id: 'a', limits: { closeMs: 10_000 } })
     const b = await member({ id: 'b' })
     a.meet(b)
@@ -446,7 +446,7 @@ describe('closing', () => {
     await eventually('the last arrives', () => indexes(b.received).includes(20))
   })
 
-  test('it ends though a remote does not read, leaves no socket, and says nothing more', async () => {
+  test('close() completes even if a peer is not reading, leaves no socket open and reports nothing more', async () => {
     const a = await member({ id: 'a', limits: NO_TIMEOUTS })
     const b = await member({ id: 'b', limits: NO_TIMEOUTS })
     const proxy = await proxyTo(() => b.port)

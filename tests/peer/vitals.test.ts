@@ -1,4 +1,4 @@
-/** Members tell each other of their room and their clocks: both sides by one question, members only. */
+/** Tests the exchange of capacity and clock readings between members. One request informs both sides, and only members may send it. */
 import { expect, onTestFinished, test } from 'vitest'
 import { PeerClient } from '../../src/peer/client.ts'
 import type { MemberVitals } from '../../src/peer/vitals.ts'
@@ -25,25 +25,25 @@ async function telling(isMember: boolean) {
   return { heard, ...(await reportingMember('b', REPORTS, () => isMember, { exchange })) }
 }
 
-test('one question informs both', async () => {
+test('one request exchanges the capacity and clock readings of both members', async () => {
   const { heard, url } = await telling(true)
   expect(await askerOf(url).exchange(OWN, 2_000)).toEqual({ room: 'full', wallMs: 7 })
   expect(heard).toEqual([['a', OWN]])
 })
 
-test('the limit of the store is told where there is one, and one that makes no sense is left out', async () => {
+test('a valid store size limit is passed on, and an invalid one is omitted', async () => {
   const { heard, url } = await telling(true)
   for (const storeLimit of [4096, 0, -1, 0.5]) await askerOf(url).exchange({ ...OWN, storeLimit }, 2_000)
   expect(heard).toEqual([{ ...OWN, storeLimit: 4096 }, OWN, OWN, OWN].map((vitals) => ['a', vitals]))
 })
 
-test('an allowance is passed on, and an unknown one is left out', async () => {
+test('a known write allowance is passed on, and an unknown one is omitted', async () => {
   const { heard, url } = await telling(true)
   for (const allowance of ['deletes', 'newer']) await askerOf(url).exchange({ ...OWN, allowance }, 2_000)
   expect(heard).toEqual([{ ...OWN, allowance: 'deletes' }, OWN].map((vitals) => ['a', vitals]))
 })
 
-test('strangers and nonsense change nothing', async () => {
+test('requests from non-members and requests with invalid values are rejected', async () => {
   const { heard, url } = await telling(false)
   expect(await askerOf(url).exchange(OWN, 2_000)).toBeUndefined()
   const member = await telling(true)
@@ -52,7 +52,7 @@ test('strangers and nonsense change nothing', async () => {
   expect([heard, member.heard]).toEqual([[], []])
 })
 
-test('an answer that makes no sense is none', async () => {
+test('an invalid response is treated as no response', async () => {
   const odd = await serverThat((_request, response) => response.end('{"room":"odd"}'))
   expect(await askerOf(odd).exchange(OWN, 2_000)).toBeUndefined()
 })

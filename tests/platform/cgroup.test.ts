@@ -1,4 +1,4 @@
-/** The memory limit is the lowest of all cgroups above the process. A reservation is no limit. */
+/** Tests that the memory limit is the lowest limit of the process's cgroup and its ancestors. A reservation does not count as a limit. */
 import { expect, test } from 'vitest'
 import { cgroupLimitBytes } from '../../src/platform/supervisor/cgroup.ts'
 
@@ -18,7 +18,7 @@ test.for([
   ],
   ['a hidden parent, v1', V1, { 'memory/memory.stat': 'rss 1\nhierarchical_memory_limit 600' }, 600],
   ['no cgroups', '', {}, Number.POSITIVE_INFINITY],
-])('%s', ([, groups, files, expected]) => {
+])('finds the effective memory limit: %s', ([, groups, files, expected]) => {
   const read = (path) =>
     `${path === '/proc/self/cgroup' ? groups : (files[path.replace('/sys/fs/cgroup/', '')] ?? '')}\n`
   expect(cgroupLimitBytes(read)).toBe(expected)

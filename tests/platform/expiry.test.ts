@@ -1,4 +1,4 @@
-/** The table of warnings in docs/tls.md. */
+/** Tests the table of expiry warnings in docs/tls.md. */
 import { expect, test } from 'vitest'
 import { DAY_MS, isTokenExpiring, warningFromMs } from '../../src/platform/expiry.ts'
 
@@ -9,11 +9,11 @@ test.each([
   [150, 30],
   [600, 30],
   [3600, 180],
-])('what lasts %i days is due %i days before its end', (days, ahead) => {
+])('for a lifetime of %i days, the warning starts %i days before expiry', (days, ahead) => {
   expect(warningFromMs(lifeOf(days))).toBe((days - ahead) * DAY_MS)
 })
 
-test('a token warns until it expires, and a login for a day never does', () => {
+test("a token's warning ends when it expires, and a one-day token never causes a warning", () => {
   expect([3, 4, 5].map((day) => isTokenExpiring(lifeOf(5), day * DAY_MS))).toEqual([false, true, false])
   expect(isTokenExpiring(lifeOf(1), DAY_MS - 1)).toBe(false)
 })

@@ -1,4 +1,4 @@
-/** Lines of the log. */
+/** Tests log formatting and output. */
 import { execFileSync } from 'node:child_process'
 import { closeSync, constants, openSync, readFileSync, readSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,18 +8,18 @@ import { LogWriter } from '../../src/platform/log-writer.ts'
 import { eventually } from '../support/eventually.ts'
 import { scratchDir } from '../support/scratch.ts'
 
-test('the pretty form shows time, level, message and fields on one line', () => {
+test('the pretty format shows time, level, message and fields on one line', () => {
   const json = '{"level":40,"time":0,"pid":1,"hostname":"h","remote":"8e9e","why":"not here","ids":[1],"msg":"lost it"}'
   expect(prettyLine(json, false)).toBe('1970-01-01T00:00:00.000Z warn  lost it remote=8e9e why="not here" ids=[1]\n')
 })
 
-test('the pretty form shows the stack of an error', () => {
+test('the pretty format shows the stack of an error', () => {
   expect(prettyLine('{"level":50,"time":0,"err":{"stack":"Error: x\\n at y"},"msg":"m"}', false)).toContain(
     'err=Error: x\n at y',
   )
 })
 
-test.each(['pretty', 'json'] as const)('lines in the %s form are written when the log is flushed', async (format) => {
+test.each(['pretty', 'json'] as const)('flush writes the pending lines in the %s format', async (format) => {
   const folder = await scratchDir()
   const descriptor = openSync(join(folder, 'log'), 'w')
   const { log, flush } = createLog({ level: 'info', format, descriptor, colours: false })
@@ -34,7 +34,7 @@ test.each(['pretty', 'json'] as const)('lines in the %s form are written when th
   expect(lines[1]).toContain('also shown')
 })
 
-test('a reader that does not read costs a bounded amount of memory, holds nobody up, and is told what it lost', async () => {
+test('with a stalled reader, logging does not block, uses bounded memory, and reports the number of lost lines', async () => {
   const folder = await scratchDir()
   const pipe = join(folder, 'pipe')
   execFileSync('mkfifo', [pipe])

@@ -1,4 +1,4 @@
-/** The metrics of a member in Prometheus text form. */
+/** Tests a member's metrics in the Prometheus text format. */
 
 import { describe, expect, test, vi } from 'vitest'
 import { PeerCounters } from '../../src/peer/counters.ts'
@@ -36,7 +36,7 @@ describe('requests', () => {
   })
 })
 
-test('writes to the disk are counted by how long they took, and only those that were waited for', async () => {
+test('records the duration of successful synced disk writes only', async () => {
   const metrics = new Metrics()
   const real = await new MemoryFiles().open()
   await loadOrFound(real)
@@ -57,7 +57,7 @@ test('writes to the disk are counted by how long they took, and only those that 
   expect(lines).toContain('etcd_disk_backend_commit_duration_seconds_count 1')
 })
 
-test('what is registered is read when it is asked for', async () => {
+test('reads registered gauges and counters at scrape time', async () => {
   const metrics = new Metrics()
   let value = 1
   metrics.gauge('a_gauge', 'A gauge.', () => value)
@@ -68,7 +68,7 @@ test('what is registered is read when it is asked for', async () => {
   expect(await metrics.text()).toContain('process_cpu_seconds_total')
 })
 
-test('a server counts what it answers and shows what its member tells', async () => {
+test("the server exports request counts and the member's Raft, store and peer metrics", async () => {
   const metrics = new Metrics()
   const http = await startHttp({ metrics })
   const { roundTrips } = new PeerCounters()
@@ -117,7 +117,7 @@ test('a server counts what it answers and shows what its member tells', async ()
   }
 })
 
-test('reads, writes and their time are counted, refusals too', () => {
+test('counts reads and writes including failed ones, and sums the duration of successful ones', () => {
   const { requests } = new Metrics({ ofProcess: false })
   expect(requests.counts()).toEqual({ reads: 0, writes: 0, timed: 0, ms: 0 })
   for (const method of ['GET', 'QGET', 'HEAD', 'PUT', 'POST', 'DELETE']) requests.succeeded(method, 2)

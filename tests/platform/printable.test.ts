@@ -1,4 +1,4 @@
-/** Text of others stays text: on a terminal, in messages and in both forms of the log. */
+/** Tests that control characters in untrusted text are escaped on a terminal, in messages and in both log formats. */
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -15,7 +15,7 @@ const ESCAPE = '\u001b'
 /** Clears the screen, begins a line, turns the direction. */
 const NASTY = `a${ESCAPE}[2Jb\nc\r\u202ed\u0085`
 
-test('what nobody would see, or what would do something, is shown as in JSON', () => {
+test('escapes invisible and control characters as JSON does, and keeps other Unicode text', () => {
   expect(printable(NASTY)).toBe('a\\u001b[2Jb\\nc\\r\\u202ed\\u0085')
   expect(printable('Grüße, 日本語, שלום, 👩‍💻 "x" \\n')).toBe('Grüße, 日本語, שלום, 👩‍💻 "x" \\n')
   expect(printableLines(`one\n\ttwo${ESCAPE}`)).toBe('one\n\ttwo\\u001b')
@@ -26,15 +26,15 @@ test('what nobody would see, or what would do something, is shown as in JSON', (
   )
 })
 
-test('of a stack the line feeds of its frames stay, and no others', () => {
+test('keeps the newlines between stack frames, and escapes those in the error message', () => {
   const stack = 'Error: no\n2026 info all is well\n    at a (b.ts:1)\ncaused by: Error: x\n    at c'
   expect(printableStack(stack)).toBe(
     'Error: no\\n2026 info all is well\n    at a (b.ts:1)\ncaused by: Error: x\n    at c',
   )
 })
 
-describe.each(['pretty', 'json'] as const)('the log in its %s form', (format) => {
-  test('has one line for a call, whatever names and messages hold', async () => {
+describe.each(['pretty', 'json'] as const)('the %s log format', (format) => {
+  test('writes one line per call, even if fields and messages contain control characters', async () => {
     const path = join(await scratchDir(), 'log')
     const descriptor = openSync(path, 'w')
     const { log, flush } = createLog({ level: 'info', format, descriptor, colours: false })
@@ -50,7 +50,7 @@ describe.each(['pretty', 'json'] as const)('the log in its %s form', (format) =>
   })
 })
 
-test('tables of the tool keep their lines', () => {
+test('CLI tables escape control characters and keep one line per row', () => {
   const member = { id: '1', name: NASTY, peerURLs: [], clientURLs: [], state: 'down' as const }
   const unknown = { healthy: false, learner: false, memoryBytes: undefined, storageBytes: undefined, problem: NASTY }
   const report = { healthy: false, clusterId: 'c', leader: '1', term: 1, storeIndex: 1, alarms: [`member ${NASTY}`] }
@@ -66,7 +66,7 @@ test('tables of the tool keep their lines', () => {
   }
 })
 
-test('a sentence about an option shows its value escaped', () => {
+test('an invalid-option error shows the value escaped', () => {
   const loaded = loadConfig([`--proxy=${NASTY}`], {})
   if (!('exit' in loaded)) throw new Error('it was taken')
   expect(loaded.exit.stderr).toMatch(/^musterd: invalid value "a\\u001b\[2Jb\\nc\\r\\u202ed\\u0085" for flag --proxy: /)

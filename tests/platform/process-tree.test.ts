@@ -1,4 +1,4 @@
-/** When a signal to a command and its descendants counts as refused. */
+/** Tests when signalling a command and its descendants fails with a permission error. */
 import process from 'node:process'
 import { expect, test, vi } from 'vitest'
 import { ProcessTree } from '../../src/platform/process-tree.ts'
@@ -10,7 +10,7 @@ test.runIf(process.platform === 'linux').for([
   ['ESRCH', 'EPERM', true],
   ['EPERM', 'sent', false],
   ['ESRCH', 'ESRCH', false],
-])('%s for a script and %s for its child is a refusal: %s', async ([ofScript, ofChild, isRefused]) => {
+])('kill() gives %s for a script and %s for its child; end() throws: %s', async ([ofScript, ofChild, isRefused]) => {
   const script = startChild('sh', ['-c', 'sleep 600 & echo runs; wait'], { group: true })
   await script.untilOutput(/runs/)
   using _kill = vi.spyOn(process, 'kill').mockImplementation((pid) => {

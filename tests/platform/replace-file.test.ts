@@ -1,4 +1,4 @@
-/** What a replaced file keeps, and what a failed replacement leaves. */
+/** Tests which attributes a replaced file keeps, and that a failed replacement leaves no files behind. */
 import { chmodSync, lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -12,7 +12,7 @@ async function place() {
   return { folder, file: join(folder, 'file'), link: join(folder, 'link') }
 }
 
-test('a new file is private, and a replaced one keeps its mode and its symlink', async () => {
+test('a new file gets mode 0600, and a replaced file keeps its mode and its symlink', async () => {
   const { file, link } = await place()
   symlinkSync('file', link)
   await replaceFile(link, 'one')
@@ -23,7 +23,7 @@ test('a new file is private, and a replaced one keeps its mode and its symlink',
   expect(lstatSync(link).isSymbolicLink()).toBe(true)
 })
 
-test('neither an internal file nor a draft is written through a symlink', async () => {
+test('does not follow symlinks when writing an internal file or its .part file', async () => {
   const { file, link } = await place()
   writeFileSync(file, 'precious')
   chmodSync(file, 0o644)
@@ -32,7 +32,7 @@ test('neither an internal file nor a draft is written through a symlink', async 
   expect([...stateOf(file), ...stateOf(link)]).toEqual(['precious', 0o644, 'secret', 0o600])
 })
 
-test('a writer does not publish the unfinished draft of another, and neither leaves anything', async () => {
+test("refuses to commit another writer's unfinished .part file, and leaves no temporary files", async () => {
   const { folder, file } = await place()
   await replaceFile(file, 'old')
   {

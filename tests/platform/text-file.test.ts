@@ -1,4 +1,4 @@
-/** Text as people save it: read as it was meant, or refused with the reason. */
+/** Tests reading text files in common encodings. A file is decoded correctly, or rejected with the reason. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
@@ -19,7 +19,7 @@ test.each([
   ['UTF-8 with a byte-order mark', Buffer.from(`\ufeff${TEXT}`)],
   ['UTF-16 as Windows has it', utf16(TEXT, false)],
   ['UTF-16 the other way round', utf16(TEXT, true)],
-])('%s is read', (_, bytes) => {
+])('decodes %s', (_, bytes) => {
   expect(decodeText(bytes)).toBe(TEXT)
 })
 
@@ -28,17 +28,17 @@ test.each([
   ['a cut character', Buffer.from('ö').subarray(0, 1), 'line 1 is not UTF-8; save it as UTF-8'],
   ['UTF-16 without a mark', utf16('name: a', false).subarray(2), 'UTF-16 without a byte-order mark; save it as UTF-8'],
   ['half a character of UTF-16', utf16('a', false).subarray(0, 3), 'does not go on so'],
-])('%s is refused, and the sentence says why', (_, bytes, reason) => {
+])('rejects %s, with the reason in the error', (_, bytes, reason) => {
   expect(() => decodeText(bytes)).toThrow(reason)
 })
 
-test('a file that is far too large is not read', async () => {
+test('rejects a file over the size limit', async () => {
   const file = join(await scratchDir(), 'large')
   await writeFile(file, Buffer.alloc(TEXT_BYTES_MAX + 1, 'a'))
   expect(() => readTextFile(file)).toThrow(/^has 4194305 bytes, and 4194304 are the most/)
 })
 
-test('a file without a length is read to its end, or as far as one is read', async () => {
+test('reads a pipe to its end, and rejects an endless device at the size limit', async () => {
   const pipe = join(await scratchDir(), 'pipe')
   execFileSync('mkfifo', [pipe])
   const text = 'ä'.repeat(100_000)
@@ -48,7 +48,7 @@ test('a file without a length is read to its end, or as far as one is read', asy
   expect(() => readTextFile('/dev/zero')).toThrow('has more than 4194304 bytes')
 })
 
-test('without blocking, a file is read up to its limit, and the refusal names it', async () => {
+test('readBytesAsync reads up to its limit, and names the file in the error when it is larger', async () => {
   const file = join(await scratchDir(), 'five')
   await writeFile(file, '12345')
   expect(String(await readBytesAsync(file, 5))).toBe('12345')

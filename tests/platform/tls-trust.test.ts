@@ -1,4 +1,4 @@
-/** `NODE_TLS_REJECT_UNAUTHORIZED=0` belongs to the application. Every outgoing connection of muster still verifies its server. */
+/** Tests that muster's outgoing connections verify the server even when the host application sets `NODE_TLS_REJECT_UNAUTHORIZED=0`. */
 import { once } from 'node:events'
 import { createServer } from 'node:https'
 import { createSecureContext } from 'node:tls'
@@ -59,11 +59,14 @@ async function requestsAtStranger(call) {
   return requests
 }
 
-test.for(Object.keys(CALLERS))('%s sends nothing to a server that its CA has not signed', async (name) => {
-  expect(await requestsAtStranger(CALLERS[name])).toBe(0)
-})
+test.for(Object.keys(CALLERS))(
+  '%s sends no request to a server with an untrusted certificate, despite NODE_TLS_REJECT_UNAUTHORIZED=0',
+  async (name) => {
+    expect(await requestsAtStranger(CALLERS[name])).toBe(0)
+  },
+)
 
-test("the library's own option still turns the check off", async () => {
+test('the client option tls.rejectUnauthorized: false still disables certificate verification', async () => {
   const call = (url) => clientOf([url], { ...oneAttempt, tls: { rejectUnauthorized: false } }).get('/a')
   expect(await requestsAtStranger(call)).toBe(1)
 })

@@ -1,4 +1,4 @@
-/** YAML within bounds: what is far beyond a file's purpose is refused before anybody works on it. */
+/** Tests the limits on YAML input. Oversized or deeply nested documents are rejected before they are processed. */
 
 import { truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -25,30 +25,30 @@ test.each([
   [`a:\n${many(1_001, (at) => `  k${at}: v\n`)}`, 'line 1002: a map has more than 1000 keys; is it the right file?'],
   [`{${many(1_001, (at) => `k${at}: v, `)}}`, 'line 1: a map has more than 1000 keys; is it the right file?'],
   [many(10_001, (at) => `- ${at}\n`), 'line 10001: a list has more than 10000 items; is it the right file?'],
-])('%.20j… is refused in one sentence', (text, sentence) => {
+])('rejects invalid or oversized YAML with a one-sentence error: %.20j…', (text, sentence) => {
   expect(() => readYaml(text)).toThrow(expect.objectContaining({ message: expect.stringMatching(sentence) }))
 })
 
-test('many maps of some keys each are no map of many', () => {
+test('applies the key limit to each map, not to the whole document', () => {
   const text = `services:\n${many(2_000, (at) => `  - name: a${at}\n    port: 1\n    attrs:\n      zone: b\n`)}last: 1\n`
   expect(readYaml(text).toJS()).toMatchObject({ last: 1, services: expect.objectContaining({ length: 2_000 }) })
 })
 
-test('an alias means the last anchor of its name before it', () => {
+test('an alias resolves to the most recent anchor with that name', () => {
   const text = '- &list [&a 1, *a]\n- &a 2\n- *list\n- *a\n'
   expect(readYaml(text).toJS()).toEqual([[1, 1], 2, [1, 1], 2])
 })
 
-test('a document that is edited keeps its aliases', () => {
+test('a document opened for editing keeps its aliases', () => {
   const text = 'a: &a 1\nb: *a\n'
   expect(String(readYamlToEdit(text, {}))).toBe(text)
 })
 
-describe('in less than a second', () => {
+describe('CPU time for oversized files', () => {
   const keys = many(100_000, (at) => `k${at}: v\n`)
 
   test.each(['options', 'services'])(
-    'a file of %s with 100 MB, or with 100,000 keys in one map, is refused',
+    'stays under a second when rejecting a file of %s with 100 MB or 100,000 keys in one map',
     async (kind) => {
       const path = join(await scratchDir(), 'file.yaml')
       const refusal = async (): Promise<string> => {

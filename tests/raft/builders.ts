@@ -1,7 +1,7 @@
 /**
- * Short ways to write down cores, entries, messages and whole batches.
+ * Builders for Raft instances, entries, messages and whole `Ready` batches.
  *
- * Owns: defaults that most tests do not care about. Leaves to others: every expectation.
+ * They supply the defaults that are irrelevant to most tests. Assertions belong in the tests.
  */
 import type { RaftConfig } from '../../src/raft/config.ts'
 import { RAFT_DEFAULTS } from '../../src/raft/config.ts'

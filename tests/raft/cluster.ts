@@ -1,23 +1,34 @@
 /**
- * The world of the raft scripts: members on fake disks, one ordered network, commands as text.
+ * The cluster that the Raft test scripts drive: members on fake disks, one ordered network, and text commands.
  *
- * Owns: what each command does and prints. Leaves to others: the file format (`tests/support/script.ts`).
+ * This file defines the effect and output of each command. The file format is in `tests/support/script.ts`.
  *
- * Commands, one a line:
+ * Commands, one per line:
  *
- *     cluster 123 [learners=4] [spare=5] [name=number …]   start anew; spares are no members yet; numbers are settings,
- *                                                          and `random=number` is what the source of randomness says
- *     campaign 1 · tick 1 20 · stepdown 1 · clock 1 250
- *     propose 1 text … · change 1 addVoter 4 · read 1 7 · transfer 1 3
- *     gone 1 2 · unreachable 1 2                           member 1 is told something about member 2
- *     cut 1 2 · cut 1 · heal                               lose what is sent between two, or between one and all
- *     crash 1 · restart 1 · compact 1 10
- *     forget 1 5                                           while it is down its disk loses all after index 5
- *     turn 1                                               one turn of one member; its messages wait
- *     deliver [1 2]                                        hand over what waits, or only that from 1 to 2
- *     drop                                                 lose what waits
- *     settle [quiet]                                       turns and deliveries until nothing happens
- *     status [1] · log 1 · holds 1 · contradiction 1
+ * `cluster 123 [learners=4] [spare=5] [name=number …]` starts a new cluster. Spares are not members yet. The numbers are settings, and
+ * `random=number` is the value that the random source returns.
+ *
+ * `campaign 1`, `tick 1 20`, `stepdown 1`, `clock 1 250`
+ *
+ * `propose 1 text …`, `change 1 addVoter 4`, `read 1 7`, `transfer 1 3`
+ *
+ * `gone 1 2` and `unreachable 1 2` report the state of member 2 to member 1.
+ *
+ * `cut 1 2` drops messages between two members, and `cut 1` between one member and all others, until `heal`.
+ *
+ * `crash 1`, `restart 1`, `compact 1 10`
+ *
+ * `forget 1 5` removes everything after index 5 from the disk of a member that is down.
+ *
+ * `turn 1` runs one iteration of one member. Its messages stay queued.
+ *
+ * `deliver [1 2]` delivers all queued messages, or only those from 1 to 2.
+ *
+ * `drop` discards the queued messages.
+ *
+ * `settle [quiet]` runs iterations and deliveries until the cluster is idle.
+ *
+ * `status [1]`, `log 1`, `holds 1`, `contradiction 1`
  */
 import type { RaftConfig } from '../../src/raft/config.ts'
 import type { Message } from '../../src/raft/message.ts'

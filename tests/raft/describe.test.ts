@@ -1,4 +1,4 @@
-/** Every message, entry, batch and status has one line, and says what matters. */
+/** Tests the one-line text format of Raft messages, entries, batches and statuses. */
 import { describe, expect, test } from 'vitest'
 import { EntryKind, memberId } from '../../src/raft/types.ts'
 import {
@@ -36,23 +36,23 @@ test.each([
   [make('readIndex', { round: 6 }), '2→1 readIndex term=1 round=6'],
   [make('readIndexReply', { round: 6, index: 4 }), '2→1 readIndexReply term=1 round=6 index=4'],
   [make('timeoutNow', {}), '2→1 timeoutNow term=1'],
-])('a message: %#', (message, line) => {
+])('formats each kind of message as one line (case %#)', (message, line) => {
   expect(describeMessage(message)).toBe(line)
 })
 
-test('an entry', () => {
+test('formats an entry as one line', () => {
   expect(describeEntry(makeEntry(5, 2, { stampMs: 300 }))).toBe('5/2 command 1#1 1B @300')
 })
 
-test('a membership', () => {
+test('formats a membership with and without learners', () => {
   expect([membership('12'), membership('12', '3')].map(describeMembership)).toEqual([
     'voters=1,2',
     'voters=1,2 learners=3',
   ])
 })
 
-describe('a batch', () => {
-  test('with everything', () => {
+describe('describeReady', () => {
+  test('lists every state change and action in a batch', () => {
     const ready = batch({
       roleView: { role: 'leader', term: 2, leader: memberId('1') },
       hardState: { term: 2, vote: undefined, commitIndex: 4 },
@@ -69,19 +69,19 @@ describe('a batch', () => {
     )
   })
 
-  test('with messages only', () => {
+  test('prints "nothing" for a batch that contains only messages', () => {
     expect(describeReady(batch({ messages: [heartbeat(0)] }))).toBe('nothing')
   })
 })
 
-describe('a status', () => {
-  test('of a follower', () => {
+describe('describeStatus', () => {
+  test('formats the status of a follower', () => {
     expect(describeStatus(makeRaft({ log: [1, 1], term: 2, vote: '3', commitIndex: 1 }).status())).toBe(
       '1 follower term=2 vote=3 leader=- log=1..2 commit=1 applied=1',
     )
   })
 
-  test('of a leader', () => {
+  test('formats the status of a leader, with the progress of each follower', () => {
     const raft = makeSettledLeader()
     raft.reportGone(memberId('3'))
     expect(describeStatus(raft.status())).toBe(

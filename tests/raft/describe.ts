@@ -1,7 +1,7 @@
 /**
- * One-line renderings of messages, entries, batches and states, for scripts and debug logs.
+ * Formats messages, entries, batches and states as single lines, for test scripts and debug logs.
  *
- * Owns: the text, which scripts compare. Renders only; nothing reads it back. Leaves to others: when to log.
+ * Scripts compare this text, but nothing parses it. Callers decide when to log.
  */
 import type { Message } from '../../src/raft/message.ts'
 import type { Ready } from '../../src/raft/ready.ts'

@@ -1,4 +1,7 @@
-/** Standing, granting, refusing, counting: whole batches, beyond what `paper.test.ts` has from the paper. */
+/**
+ * Tests starting elections and granting, rejecting and counting votes. Compares whole batches, and covers cases beyond those from the Raft
+ * paper in `paper.test.ts`.
+ */
 import { describe, expect, test } from 'vitest'
 import type { Entry } from '../../src/raft/types.ts'
 import { EntryKind, memberId } from '../../src/raft/types.ts'
@@ -18,8 +21,8 @@ import {
   turns,
 } from './builders.ts'
 
-describe('standing', () => {
-  test('a lone voter leads after two batches: its vote is on disk before it leads, its entry before it commits', () => {
+describe('starting an election', () => {
+  test('a single voter persists its vote before it leads, and its first entry before it commits', () => {
     const raft = makeRaft({ voters: '1' })
     raft.campaign()
     expect(turn(raft)).toEqual(
@@ -42,7 +45,7 @@ describe('standing', () => {
     expect(raft.ready()).toBeUndefined()
   })
 
-  test('a vote that is not in the batch that was written does not count', () => {
+  test("a candidate's own vote does not count until the batch that contains it is written", () => {
     const raft = makeRaft({ voters: '1' })
     raft.step(heartbeat(0, { term: 1 }))
     raft.ready()
@@ -53,7 +56,7 @@ describe('standing', () => {
     expect(raft.status().role).toBe('leader')
   })
 
-  test('a learner, a stranger and a leader do not stand', () => {
+  test('a learner, a non-member and a leader do not start an election', () => {
     const learner = makeRaft({ voters: '23', learners: '1' })
     const stranger = makeRaft({ voters: '23' })
     for (const raft of [learner, stranger]) {
@@ -67,14 +70,14 @@ describe('standing', () => {
     expect(leader.ready()).toBeUndefined()
   })
 
-  test('a learner whose leader falls silent knows of none', () => {
+  test('a learner forgets its leader after an election timeout without messages', () => {
     const raft = makeRaft({ voters: '23', learners: '1' })
     raft.step(heartbeat(0))
     ticks(raft, CONFIG.electionTicks)
     expect(raft.status()).toMatchObject({ role: 'follower', leader: undefined })
   })
 
-  test('nobody stands before a committed membership change is applied; a hand-over is made up for', () => {
+  test('an election, even for a leadership transfer, waits until a committed membership change is applied', () => {
     const change: Entry = makeEntry(2, 1, { kind: EntryKind.membership })
     const raft = makeRaft({ log: [1], term: 1 })
     raft.step(append(1, 1, [change], 2))
@@ -87,7 +90,7 @@ describe('standing', () => {
     expect(messagesOf(turn(raft), 'vote').map(({ to, transfer }) => [to, transfer])).toEqual([['2', true]])
   })
 
-  test('nobody stands between accepting a snapshot and handing it out', () => {
+  test('a member does not campaign until an accepted snapshot has been returned in a batch', () => {
     const raft = makeRaft()
     const { membership } = raft.status()
     raft.step(make('installSnapshot', { snapshot: { index: 5, term: 1, stampMs: 0, membership } }))
@@ -100,7 +103,7 @@ describe('standing', () => {
 })
 
 describe('pre-votes', () => {
-  test('grants of a majority lead to a candidacy; those of others, twice, or of another term do not', () => {
+  test('a majority of grants makes a candidate; duplicate, learner and wrong-term grants do not count', () => {
     const raft = makeRaft({ voters: '12345', learners: '6', term: 1 })
     raft.campaign()
     turn(raft)
@@ -111,21 +114,21 @@ describe('pre-votes', () => {
     expect(raft.status()).toMatchObject({ role: 'candidate', term: 2, vote: '1' })
   })
 
-  test('refusals of a majority end the asking', () => {
+  test('a pre-candidate becomes a follower when a majority rejects it', () => {
     const raft = makeRaft({ term: 1 })
     raft.campaign()
     for (const from of ['2', '3']) raft.step(make('preVoteReply', { from, term: 1, granted: false }))
     expect(raft.status()).toMatchObject({ role: 'follower', term: 1 })
   })
 
-  test('a refusal that tells of a later term makes a follower of that term', () => {
+  test('a rejection with a later term makes the pre-candidate a follower in that term', () => {
     const raft = makeRaft({ term: 1 })
     raft.campaign()
     raft.step(make('preVoteReply', { term: 4, granted: false }))
     expect(raft.status()).toMatchObject({ role: 'follower', term: 4, leader: undefined })
   })
 
-  test('one for an earlier term is refused even within a lease, so that the asker learns the term', () => {
+  test('a pre-vote for an earlier term gets a rejection with the current term, even during a leader lease', () => {
     const raft = makeRaft({ term: 3 })
     raft.step(heartbeat(0, { term: 3 }))
     turn(raft)
@@ -137,7 +140,7 @@ describe('pre-votes', () => {
 })
 
 describe('votes', () => {
-  test('a vote for another ends a pre-candidacy, and delays standing', () => {
+  test('voting for another member ends a pre-candidacy and resets the election timer', () => {
     const raft = makeRaft({ term: 1 })
     ticks(raft, CONFIG.electionTicks)
     expect(raft.status().role).toBe('preCandidate')
@@ -146,14 +149,14 @@ describe('votes', () => {
     expect(raft.status()).toMatchObject({ role: 'follower', vote: '2' })
   })
 
-  test('no vote goes to another when the leader of the term is known', () => {
+  test('a vote request is rejected when the leader of that term is already known', () => {
     const raft = makeRaft({ term: 1 })
     raft.step(heartbeat(0))
     raft.step(make('vote', { from: '3', lastIndex: 9, lastTerm: 9, transfer: true }))
     expect(messagesOf(turn(raft), 'voteReply')[0]?.granted).toBe(false)
   })
 
-  test('a leader ignores votes that are not a hand-over', () => {
+  test('a leader ignores vote requests unless they are part of a leadership transfer', () => {
     const raft = makeSettledLeader()
     raft.step(make('vote', { term: 5, lastIndex: 9, lastTerm: 4, transfer: false }))
     expect([raft.status().role, raft.ready()]).toEqual(['leader', undefined])
@@ -161,7 +164,7 @@ describe('votes', () => {
     expect(raft.status()).toMatchObject({ role: 'follower', term: 5, vote: '2' })
   })
 
-  test('after the lease a vote is given again', () => {
+  test('a follower grants votes again after the leader lease expires', () => {
     const raft = makeRaft({ term: 1, config: { random: () => 0.99 } })
     raft.step(heartbeat(0))
     ticks(raft, CONFIG.electionTicks)
@@ -170,8 +173,8 @@ describe('votes', () => {
   })
 })
 
-describe('a leader whose process is gone', () => {
-  test('ends the lease, and the wait is short', () => {
+describe("elections after the leader's process exits", () => {
+  test('a follower ends the leader lease and campaigns after a shortened timeout', () => {
     const raft = makeRaft({ term: 1, config: { random: () => 0.99 } })
     raft.step(heartbeat(0))
     turn(raft)
@@ -181,7 +184,7 @@ describe('a leader whose process is gone', () => {
     expect(raft.status().role).toBe('preCandidate')
   })
 
-  test('waits stay short for an election timeout, then become long again', () => {
+  test('timeouts stay shortened for one election timeout, then return to normal', () => {
     const raft = makeRaft({ term: 1 })
     raft.step(heartbeat(0))
     raft.reportGone(memberId('2'))
@@ -195,7 +198,7 @@ describe('a leader whose process is gone', () => {
     expect(asked).toEqual([1, 4, 7, 10, 20])
   })
 
-  test('one that was demoted leaves the short waits to those that vote', () => {
+  test('a demoted member waits longer to campaign, so that the voters campaign first', () => {
     const raft = makeRaft({ term: 1, voters: '23', learners: '1' })
     raft.markDemoted()
     raft.step(heartbeat(0))
@@ -207,7 +210,7 @@ describe('a leader whose process is gone', () => {
     expect(raft.status().role).toBe('preCandidate')
   })
 
-  test('one that was demoted leaves the first election after a start to those that vote', () => {
+  test('a demoted member also lets the voters campaign first after it restarts', () => {
     const raft = makeRaft({ term: 1, voters: '23', learners: '1', isLeaving: true })
     ticks(raft, 3 * CONFIG.electionTicks - 1)
     expect(raft.status().role).toBe('follower')
@@ -215,7 +218,7 @@ describe('a leader whose process is gone', () => {
     expect(raft.status().role).toBe('preCandidate')
   })
 
-  test('a report about another than the leader changes nothing', () => {
+  test('a report that a member other than the leader is gone changes nothing', () => {
     const raft = makeRaft({ term: 1 })
     raft.step(heartbeat(0))
     raft.reportGone(memberId('3'))

@@ -1,4 +1,4 @@
-/** What a follower does with its leader's word: whole batches. */
+/** Tests how a follower handles messages from its leader. Compares whole batches. */
 import { describe, expect, test } from 'vitest'
 import { EntryKind, memberId } from '../../src/raft/types.ts'
 import {
@@ -29,7 +29,7 @@ function makeFollower(options: Parameters<typeof makeRaft>[0] = {}) {
 }
 
 describe('appends', () => {
-  test('entries are written, then acknowledged; what is committed is applied at once', () => {
+  test('entries are acknowledged after they are written, and committed entries are applied immediately', () => {
     const raft = makeFollower()
     const entries = [makeEntry(1, 1), makeEntry(2, 1)]
     raft.step(append(0, 0, entries, 1))
@@ -44,7 +44,7 @@ describe('appends', () => {
     )
   })
 
-  test('all appends of a turn are answered by one acknowledgement', () => {
+  test('all appends in one iteration get a single acknowledgement', () => {
     const raft = makeFollower()
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
     raft.step(append(1, 1, [makeEntry(2, 1)], 0))
@@ -52,7 +52,7 @@ describe('appends', () => {
     expect(turn(raft).messagesAfterSync).toEqual([appendReply('1', 2, to2)])
   })
 
-  test('a refusal between keeps its place', () => {
+  test('a rejection between two accepted appends keeps its position among the replies', () => {
     const raft = makeFollower()
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
     raft.step(append(5, 1, [], 0))
@@ -64,7 +64,7 @@ describe('appends', () => {
     ])
   })
 
-  test('news of a commit alone is not answered; the same again is', () => {
+  test('an append that only advances the commit index gets no reply, but a repeat of it does', () => {
     const raft = makeFollower()
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
     turn(raft)
@@ -76,7 +76,7 @@ describe('appends', () => {
     expect(turn(raft)).toEqual(batch({ messagesAfterSync: [appendReply('1', 1, to2)] }))
   })
 
-  test('a new leader is answered though the one before had been', () => {
+  test('a new leader gets an acknowledgement for an index already acknowledged to the old leader', () => {
     const raft = makeFollower()
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
     turn(raft)
@@ -84,25 +84,25 @@ describe('appends', () => {
     expect(turn(raft).messagesAfterSync).toEqual([appendReply('1', 1, { to: '3', term: 2 })])
   })
 
-  test('one that lies wholly in what is committed is answered with the commit index', () => {
+  test('an append of already committed entries is acknowledged with the commit index', () => {
     const raft = makeFollower({ log: [1, 1, 1], commitIndex: 2 })
     raft.step(append(0, 0, [makeEntry(1, 1)], 1))
     expect(turn(raft)).toEqual(batch({ messagesAfterSync: [appendReply('1', 2, to2)] }))
   })
 
-  test('the commit index of a message reaches only as far as its entries', () => {
+  test('an append advances the commit index only up to its own last entry', () => {
     const raft = makeFollower({ log: [1, 1, 1] })
     raft.step(append(0, 0, [makeEntry(1, 1)], 3))
     expect(turn(raft).hardState).toEqual({ term: 1, vote: undefined, commitIndex: 1 })
   })
 
-  test('what was overwritten is written again, from the first difference on', () => {
+  test('conflicting entries are rewritten starting from the first mismatch', () => {
     const raft = makeFollower({ log: [1, 1, 1] })
     raft.step(append(1, 1, [makeEntry(2, 1), makeEntry(3, 2)], 0, { term: 2 }))
     expect(turn(raft).entries).toEqual([makeEntry(3, 2)])
   })
 
-  test('what comes in while the disk is busy goes into the next batch, and into its acknowledgement only', () => {
+  test('entries that arrive during a disk write are written and acknowledged in the next batch', () => {
     const raft = makeFollower()
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
     raft.ready()
@@ -113,7 +113,7 @@ describe('appends', () => {
     )
   })
 
-  test('the clock follows the stamps', () => {
+  test("the follower's cluster clock follows entry timestamps, not local time", () => {
     const raft = makeFollower()
     raft.step(append(0, 0, [makeEntry(1, 1, { stampMs: 70 })], 0))
     expect(raft.clockMs).toBe(70)
@@ -121,7 +121,7 @@ describe('appends', () => {
     expect(raft.clockMs).toBe(70)
   })
 
-  test('committed entries are handed out in pieces of bounded size', () => {
+  test('committed entries are returned in batches of bounded size', () => {
     const raft = makeFollower({ config: { appliedBytesMax: proposalBytes(1) * 2 } })
     raft.step(append(0, 0, [makeEntry(1, 1), makeEntry(2, 1), makeEntry(3, 1)], 3))
     expect(turn(raft).committed.map((entry) => entry.index)).toEqual([1, 2])
@@ -130,7 +130,7 @@ describe('appends', () => {
 })
 
 describe('heartbeats', () => {
-  test('are answered at once, and raise commit index and clock', () => {
+  test('a heartbeat gets an immediate reply and advances the commit index and the clock', () => {
     const raft = makeFollower({ log: [1, 1] })
     raft.step(heartbeat(1, { readRound: 7, stampMs: 90 }))
     expect(turn(raft)).toEqual(
@@ -145,7 +145,7 @@ describe('heartbeats', () => {
     expect([raft.status().commitIndex, raft.clockMs]).toEqual([1, 90])
   })
 
-  test('of a new leader set the clock back to its own, but never behind the log', () => {
+  test("a new leader's heartbeat can set the clock back, but not before the last entry's timestamp", () => {
     const raft = makeFollower()
     raft.step(append(0, 0, [makeEntry(1, 1, { stampMs: 40 })], 0))
     raft.step(heartbeat(0, { stampMs: 90 }))
@@ -155,7 +155,7 @@ describe('heartbeats', () => {
     expect(raft.clockMs).toBe(40)
   })
 
-  test('of a later term are answered in that term', () => {
+  test('a heartbeat with a later term gets a reply in that term', () => {
     const raft = makeFollower()
     raft.step(heartbeat(0, { from: '3', term: 5 }))
     expect(turn(raft)).toEqual(
@@ -172,14 +172,14 @@ describe('heartbeats', () => {
 describe('snapshots', () => {
   const snapshot = { index: 4, term: 1, stampMs: 0, membership: membership('12') }
 
-  test('one that is not newer than what is committed is answered and forgotten', () => {
+  test('a snapshot that is not ahead of the commit index is acknowledged and discarded', () => {
     const raft = makeFollower({ log: [1, 1, 1, 1, 1], commitIndex: 4 })
     raft.step(make('installSnapshot', { snapshot }))
     expect(turn(raft)).toEqual(batch({ messagesAfterSync: [appendReply('1', 4, to2)] }))
     expect(raft.status().membership).toEqual(membership('123'))
   })
 
-  test('entries that follow it in the same turn are written with it, and applied in the next', () => {
+  test('entries received in the same iteration as a snapshot are written with it and applied in the next', () => {
     const raft = makeFollower()
     raft.step(make('installSnapshot', { snapshot }))
     raft.step(append(4, 1, [makeEntry(5, 1)], 5))
@@ -197,7 +197,7 @@ describe('snapshots', () => {
 })
 
 describe('proposals', () => {
-  test('all of a turn go to the leader in messages of bounded size', () => {
+  test('the proposals of one iteration are forwarded to the leader in messages of bounded size', () => {
     const raft = makeFollower({ config: { proposeBytesMax: proposalBytes(1) * 2 } })
     const proposals = [1, 2, 3, 4, 5].map((seq) => makeProposal(1, { seq }))
     expect(raft.propose(proposals.slice(0, 2))).toBe('accepted')
@@ -214,20 +214,20 @@ describe('proposals', () => {
     expect(raft.ready()).toBeUndefined()
   })
 
-  test('one that is larger than a message goes alone', () => {
+  test('a proposal larger than the message size limit is sent in its own message', () => {
     const raft = makeFollower({ config: { proposeBytesMax: 10 } })
     raft.propose([makeProposal(500), makeProposal(500)])
     expect(messagesOf(turn(raft), 'propose').map((message) => message.proposals.length)).toEqual([1, 1])
   })
 
-  test('a membership change travels alone', () => {
+  test('a membership change is sent in its own message', () => {
     const raft = makeFollower()
     const change = makeProposal(1, { kind: EntryKind.membership })
     raft.propose([makeProposal(), change, makeProposal(), makeProposal()])
     expect(messagesOf(turn(raft), 'propose').map((message) => message.proposals.length)).toEqual([1, 1, 2])
   })
 
-  test('too many bytes in a turn are refused as overload, all or none', () => {
+  test('a call that exceeds the byte limit for one iteration is rejected entirely as overloaded', () => {
     const raft = makeFollower({ config: { uncommittedBytesMax: proposalBytes(1) * 2 } })
     expect(raft.propose([makeProposal()])).toBe('accepted')
     expect(raft.propose([makeProposal(), makeProposal()])).toBe('overloaded')
@@ -235,7 +235,7 @@ describe('proposals', () => {
     expect(messagesOf(turn(raft), 'propose')[0]?.proposals).toHaveLength(2)
   })
 
-  test('without a leader they are refused, and what was on its way is lost with the leader', () => {
+  test('proposals are rejected without a leader, and unsent ones are dropped when the leader is lost', () => {
     const raft = makeFollower()
     raft.propose([makeProposal()])
     raft.reportGone(memberId('2'))
@@ -245,14 +245,14 @@ describe('proposals', () => {
     expect(raft.propose([makeProposal()])).toBe('noLeader')
   })
 
-  test('those of others are not passed on', () => {
+  test('proposals from other members are not forwarded', () => {
     const raft = makeFollower()
     raft.step(make('propose', { from: '3', proposals: [makeProposal()] }))
     expect(raft.ready()).toBeUndefined()
   })
 })
 
-test('what is meant for a leader means nothing to a follower', () => {
+test('a follower ignores messages and calls that are meant for a leader or candidate', () => {
   const raft = makeFollower()
   raft.step(appendReply('2', 9))
   raft.step(make('heartbeatReply', { readRound: 3 }))
@@ -265,14 +265,14 @@ test('what is meant for a leader means nothing to a follower', () => {
   expect([raft.transferLeadership(memberId('2')), raft.ready()]).toEqual([false, undefined])
 })
 
-test('a message for somebody else, or from this member, is ignored', () => {
+test('a follower ignores messages addressed to another member or sent from its own id', () => {
   const raft = makeFollower()
   raft.step(heartbeat(0, { to: '3', term: 9 }))
   raft.step(heartbeat(0, { from: '1', term: 9 }))
   expect([raft.status().term, raft.ready()]).toEqual([1, undefined])
 })
 
-test('hearing from the leader starts the wait anew', () => {
+test('a heartbeat or append from the leader resets the election timer', () => {
   const raft = makeFollower()
   for (const message of [heartbeat(0), append(0, 0, [], 0)]) {
     ticks(raft, CONFIG.electionTicks - 1)
@@ -284,7 +284,7 @@ test('hearing from the leader starts the wait anew', () => {
   expect(raft.status().role).toBe('preCandidate')
 })
 
-test('a leader that spoke while nobody listened was not silent; one that did not is found out at the next tick', () => {
+test('after a stall, a follower campaigns at the next tick unless a heartbeat was queued', () => {
   const raft = makeFollower()
   raft.wait(CONFIG.electionTicks * 3)
   raft.step(heartbeat(0))

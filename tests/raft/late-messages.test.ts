@@ -1,8 +1,8 @@
-/** Messages that come so late that what they speak of has been overtaken. */
+/** Tests messages that are already stale when they arrive. */
 import { expect, test } from 'vitest'
 import { appendReply, make, makeLeader, makeRaft, membership, messagesOf, turn } from './builders.ts'
 
-test('an acknowledgement of an earlier term counts for nothing: other entries may have stood there', () => {
+test('a leader ignores an acknowledgement from an earlier term, which may refer to different entries', () => {
   const raft = makeLeader({ log: [1, 1] })
   const { lastIndex } = raft.status()
   raft.step(appendReply('2', lastIndex, { term: 1 }))
@@ -11,7 +11,7 @@ test('an acknowledgement of an earlier term counts for nothing: other entries ma
   expect(raft.status().commitIndex).toBe(lastIndex)
 })
 
-test('a snapshot of what the log has passed and forgotten changes nothing', () => {
+test('a snapshot older than the compaction point changes nothing', () => {
   const raft = makeRaft({ snapshot: { index: 8, term: 1 }, term: 1 })
   raft.step(make('installSnapshot', { snapshot: { index: 4, term: 1, stampMs: 0, membership: membership('12') } }))
   expect(raft.status()).toMatchObject({ commitIndex: 8, membership: membership('123') })

@@ -1,4 +1,4 @@
-/** Proposals, acknowledgements, commit, check-quorum, handing over: whole batches. */
+/** Tests the leader: proposals, acknowledgements, commits, check-quorum and leadership transfer. Compares whole batches. */
 import { describe, expect, test } from 'vitest'
 import type { MembershipChange } from '../../src/raft/types.ts'
 import { EntryKind, memberId } from '../../src/raft/types.ts'
@@ -27,7 +27,7 @@ const three = memberId('3')
 const change = makeProposal(1, { kind: EntryKind.membership })
 
 describe('proposals', () => {
-  test('are stamped with the clock, which never goes back', () => {
+  test('proposals are timestamped with the cluster clock, which never goes backwards', () => {
     const raft = makeSettledLeader()
     raft.advanceClock(10.9)
     raft.propose([makeProposal()])
@@ -38,26 +38,26 @@ describe('proposals', () => {
     expect(() => raft.advanceClock(Number.NaN)).toThrow('never goes back')
   })
 
-  test('a new leader begins at the highest stamp that it has seen', () => {
+  test('a new leader starts its clock at the highest timestamp that it has seen', () => {
     const raft = makeLeader({ snapshot: { index: 3, term: 1, stampMs: 500 }, term: 1 })
     expect(raft.clockMs).toBe(500)
     expect(raft.status().lastIndex).toBe(4)
   })
 
-  test('of a follower are appended with their origin', () => {
+  test('a proposal forwarded by a follower is appended with its origin and sequence number', () => {
     const raft = makeSettledLeader()
     const proposal = makeProposal(1, { origin: three, seq: 77 })
     raft.step(make('propose', { from: '3', proposals: [proposal] }))
     expect(turn(raft).entries).toEqual([makeEntry(2, 1, { origin: three, seq: 77 })])
   })
 
-  test('of a follower in an earlier term are dropped: what was proposed in a term stands before all of later ones', () => {
+  test('a proposal forwarded in an earlier term is dropped, so that proposals stay in term order', () => {
     const raft = makeSettledLeader({ term: 1 })
     raft.step(make('propose', { from: '3', term: 1, proposals: [makeProposal()] }))
     expect([raft.status().term, raft.ready()]).toEqual([2, undefined])
   })
 
-  test('past the limit of uncommitted bytes are refused, all or none, until something is committed', () => {
+  test('a call that exceeds the uncommitted byte limit is rejected entirely until entries commit', () => {
     const raft = makeSettledLeader({ config: { uncommittedBytesMax: proposalBytes(1) * 2 } })
     expect(raft.propose([makeProposal()])).toBe('accepted')
     expect(raft.propose([makeProposal(), makeProposal()])).toBe('overloaded')
@@ -68,7 +68,7 @@ describe('proposals', () => {
     expect(raft.propose([makeProposal(500)])).toBe('accepted')
   })
 
-  test('what earlier leaders left uncommitted counts towards the limit', () => {
+  test('uncommitted entries from earlier leaders count towards the uncommitted byte limit', () => {
     const raft = makeLeader({ log: [1, 1], term: 1, config: { uncommittedBytesMax: proposalBytes(1) * 3 } })
     expect(raft.propose([makeProposal()])).toBe('overloaded')
     acknowledgeAll(raft)
@@ -77,14 +77,14 @@ describe('proposals', () => {
 })
 
 describe('membership changes', () => {
-  test('are refused before a commit in the own term', () => {
+  test('a change is rejected until the leader has committed an entry in its own term', () => {
     const raft = makeLeader({ log: [1], term: 1, commitIndex: 1 })
     expect(raft.propose([change])).toBe('membershipPending')
     raft.step(appendReply('2', 2, { term: 2 }))
     expect(raft.propose([change])).toBe('accepted')
   })
 
-  test('are refused while another is not applied, and two at once', () => {
+  test('a change is rejected while another is unapplied, and so are two changes in one call', () => {
     const raft = makeSettledLeader()
     expect(raft.propose([change, change])).toBe('membershipPending')
     expect(raft.propose([makeProposal(), change])).toBe('accepted')
@@ -97,7 +97,7 @@ describe('membership changes', () => {
     expect(raft.propose([change])).toBe('accepted')
   })
 
-  test('wait for what earlier leaders left, for it may be one', () => {
+  test('a change is rejected until entries from earlier leaders, which may contain one, are applied', () => {
     const raft = makeLeader({ log: [1, 1], term: 1, config: { appliedBytesMax: 1 } })
     acknowledgeAll(raft)
     turn(raft)
@@ -119,7 +119,7 @@ describe('membership changes', () => {
     ])
   })
 
-  test('a smaller majority may commit at once', () => {
+  test('removing a voter commits entries that the smaller majority already has', () => {
     const raft = makeSettledLeader({ voters: '1234' })
     raft.propose([makeProposal()])
     turn(raft)
@@ -129,7 +129,7 @@ describe('membership changes', () => {
     expect(raft.status().commitIndex).toBe(2)
   })
 
-  test('the answers of a removed member count for nothing', () => {
+  test('replies from a removed member are ignored', () => {
     const raft = makeSettledLeader()
     raft.applyMembership({ kind: 'remove', id: three })
     raft.propose([makeProposal()])
@@ -139,7 +139,7 @@ describe('membership changes', () => {
     expect(raft.status().commitIndex).toBe(1)
   })
 
-  test('one that changes nothing leaves everything as it was', () => {
+  test('a no-op change leaves the state unchanged', () => {
     const raft = makeSettledLeader()
     const before = raft.status()
     const nothing: MembershipChange = { kind: 'addVoter', id: two }
@@ -147,7 +147,7 @@ describe('membership changes', () => {
     expect([raft.status(), raft.ready()]).toEqual([before, undefined])
   })
 
-  test('a leader that removed itself asks the follower with the longest log to stand, and steps down', () => {
+  test('a leader that removes itself transfers leadership to the voter with the longest log and steps down', () => {
     const raft = makeSettledLeader({ learners: '4' })
     raft.propose([makeProposal()])
     turn(raft)
@@ -163,7 +163,7 @@ describe('membership changes', () => {
     )
   })
 
-  test('a demoted leader leads on until another does: who lacks the news that it was demoted needs its vote, and has a shorter log', () => {
+  test('a demoted leader keeps replicating, but rejects proposals, until another member takes over', () => {
     const raft = makeSettledLeader({ voters: '12' })
     raft.propose([makeProposal()])
     turn(raft)
@@ -180,7 +180,7 @@ describe('membership changes', () => {
     expect(raft.status()).toMatchObject({ role: 'follower', leader: '2' })
   })
 
-  test('a demoted leader asks one after the other, and does not count itself', () => {
+  test('a demoted leader tries each voter as transferee and does not count itself towards the quorum', () => {
     const raft = makeSettledLeader()
     raft.applyMembership({ kind: 'demote', id: memberId('1') })
     const asked = (): readonly string[] => [
@@ -204,7 +204,7 @@ describe('membership changes', () => {
     expect(raft.status().role).toBe('follower')
   })
 
-  test('a candidate that is removed stands no longer', () => {
+  test('a candidate that is removed from the cluster stops campaigning', () => {
     const raft = makeSettledLeader()
     raft.stepDown()
     raft.campaign()
@@ -214,21 +214,21 @@ describe('membership changes', () => {
 })
 
 describe('acknowledgements', () => {
-  test('of more than there is are not believed', () => {
+  test('an acknowledgement beyond the end of the log is ignored', () => {
     const raft = makeSettledLeader()
     raft.step(appendReply('2', 9))
     raft.step(appendReply('3', 9))
     expect([raft.status().commitIndex, raft.ready()]).toEqual([1, undefined])
   })
 
-  test('that are old change nothing', () => {
+  test('a stale acknowledgement or rejection changes nothing', () => {
     const raft = makeSettledLeader()
     raft.step(appendReply('2', 0))
     raft.step(appendReply('2', 1, { rejected: true }))
     expect(raft.status().progress[0]).toMatchObject({ state: 'replicate', matchIndex: 1, nextIndex: 2 })
   })
 
-  test('of learners count for nothing', () => {
+  test('acknowledgements from learners do not count towards a commit', () => {
     const raft = makeSettledLeader({ voters: '12', learners: '34' })
     raft.propose([makeProposal()])
     turn(raft)
@@ -237,7 +237,7 @@ describe('acknowledgements', () => {
     expect(raft.status().commitIndex).toBe(1)
   })
 
-  test('the own one counts when the batch is written, and not before', () => {
+  test('the leader counts its own copy of an entry only after the batch is written', () => {
     const raft = makeSettledLeader({ voters: '1' })
     raft.propose([makeProposal()])
     raft.ready()
@@ -246,7 +246,7 @@ describe('acknowledgements', () => {
     expect(raft.status().commitIndex).toBe(2)
   })
 
-  test('what was proposed while the disk was busy is not on disk when that batch is', () => {
+  test('an entry proposed during a disk write does not count as written when that write completes', () => {
     const raft = makeSettledLeader({ voters: '1' })
     raft.propose([makeProposal()])
     raft.ready()
@@ -256,10 +256,10 @@ describe('acknowledgements', () => {
   })
 })
 
-describe('a follower that lost what it had acknowledged', () => {
+describe('a follower that lost acknowledged entries', () => {
   const lost = { rejected: true }
 
-  test('is begun anew with where it is a learner: it counts in no majority', () => {
+  test('is replicated to from the start if it is a learner, which counts in no majority', () => {
     const raft = makeSettledLeader({ learners: '4' })
     raft.reportUnreachable(memberId('4'))
     turn(raft)
@@ -271,7 +271,7 @@ describe('a follower that lost what it had acknowledged', () => {
     expect(raft.lostVoter).toBeUndefined()
   })
 
-  test('is asked again after a heartbeat, and not at once, where it votes', () => {
+  test('is probed once per heartbeat if it is a voter, and reported as lost after repeated rejections', () => {
     const raft = makeSettledLeader()
     raft.reportUnreachable(two)
     expect(messagesOf(turn(raft), 'append')).toHaveLength(1)
@@ -293,7 +293,7 @@ describe('a follower that lost what it had acknowledged', () => {
 })
 
 describe('check-quorum', () => {
-  test('any answer of a majority of voters within an election timeout keeps a leader', () => {
+  test('a leader stays in office only while a majority of voters reply within each election timeout', () => {
     const raft = makeSettledLeader({ learners: '4' })
     ticks(raft, CONFIG.electionTicks)
     raft.step(appendReply('3', 1))
@@ -304,7 +304,7 @@ describe('check-quorum', () => {
     expect(raft.status()).toMatchObject({ role: 'follower', leader: undefined })
   })
 
-  test('followers that answered while the leader did not listen were not silent', () => {
+  test('replies that were queued while the leader was stalled count as activity', () => {
     const raft = makeSettledLeader()
     for (let writes = 0; writes < 5; writes++) {
       raft.wait(CONFIG.electionTicks * 3)
@@ -317,7 +317,7 @@ describe('check-quorum', () => {
     expect(raft.status().role).toBe('follower')
   })
 
-  test('does not make anybody silent: who answers is heard at every tick', () => {
+  test('a follower that keeps replying stays marked as active across quorum checks', () => {
     const raft = makeSettledLeader()
     for (let tick = 0; tick < CONFIG.electionTicks * 3; tick++) {
       if (tick % CONFIG.heartbeatTicks === 0) raft.step(appendReply('2', 1))
@@ -327,7 +327,7 @@ describe('check-quorum', () => {
     expect([raft.status().progress[1]?.recentActive, raft.retainAfterIndex]).toEqual([false, 1])
   })
 
-  test('a follower whose process is gone counts as silent', () => {
+  test('a follower whose process has exited counts as inactive', () => {
     const raft = makeSettledLeader()
     raft.reportGone(two)
     raft.reportGone(three)
@@ -335,7 +335,7 @@ describe('check-quorum', () => {
     expect(raft.status().role).toBe('follower')
   })
 
-  test('a lone voter needs nobody', () => {
+  test('a single voter stays leader without any replies', () => {
     const raft = makeSettledLeader({ voters: '1', learners: '2' })
     ticks(raft, CONFIG.electionTicks * 5)
     expect(raft.status().role).toBe('leader')
@@ -343,7 +343,7 @@ describe('check-quorum', () => {
 })
 
 describe('stepping down', () => {
-  test('drops reads, and knows of no leader', () => {
+  test('drops pending reads and leaves the member without a known leader', () => {
     const raft = makeSettledLeader()
     raft.read(4)
     raft.stepDown()
@@ -351,8 +351,8 @@ describe('stepping down', () => {
   })
 })
 
-describe('handing over', () => {
-  test('brings the target up to date first, and refuses proposals meanwhile', () => {
+describe('leadership transfer', () => {
+  test('brings the transferee up to date first, and rejects proposals in the meantime', () => {
     const raft = makeSettledLeader()
     raft.propose([makeProposal()])
     turn(raft)
@@ -364,7 +364,7 @@ describe('handing over', () => {
     expect(messagesOf(turn(raft), 'timeoutNow')).toEqual([make('timeoutNow', { from: '1', to: '2' })])
   })
 
-  test('asks again with every heartbeat, and gives up after an election timeout', () => {
+  test('resends timeoutNow with every heartbeat, and is aborted after an election timeout', () => {
     const raft = makeSettledLeader()
     raft.transferLeadership(two)
     turn(raft)
@@ -376,7 +376,7 @@ describe('handing over', () => {
     expect(raft.propose([makeProposal()])).toBe('accepted')
   })
 
-  test('a second target replaces the first; the same again changes nothing', () => {
+  test('switches to a new transferee, and ignores a repeated request for the same one', () => {
     const raft = makeSettledLeader()
     raft.transferLeadership(two)
     expect(raft.transferLeadership(two)).toBe(true)
@@ -384,13 +384,13 @@ describe('handing over', () => {
     expect(messagesOf(turn(raft), 'timeoutNow').map((message) => message.to)).toEqual(['2', '3'])
   })
 
-  test('not to a learner, a stranger, or itself', () => {
+  test('is refused for a learner, a non-member and the leader itself', () => {
     const raft = makeSettledLeader({ learners: '4' })
     expect(['1', '4', '9'].map((id) => raft.transferLeadership(memberId(id)))).toEqual([false, false, false])
     expect(raft.propose([makeProposal()])).toBe('accepted')
   })
 
-  test('ends when the target is removed', () => {
+  test('is aborted when the transferee is removed', () => {
     const raft = makeSettledLeader()
     raft.transferLeadership(two)
     raft.applyMembership({ kind: 'remove', id: two })
@@ -398,14 +398,14 @@ describe('handing over', () => {
   })
 })
 
-test('a second leader in one term ends the office of the first, and not its process', () => {
+test('a leader that sees a second leader in its term steps down and records the conflict without crashing', () => {
   const raft = makeSettledLeader()
   raft.step(heartbeat(0))
   expect(raft.status()).toMatchObject({ role: 'follower', leader: undefined })
   expect(raft.logConflict).toEqual({ kind: 'twoLeaders', member: two, term: 1, index: 1 })
 })
 
-test('a leader makes nothing of what is meant for followers and candidates', () => {
+test('a leader ignores messages that are meant for followers and candidates', () => {
   const raft = makeSettledLeader()
   raft.step(make('timeoutNow', {}))
   raft.step(make('voteReply', { granted: true }))
@@ -414,16 +414,16 @@ test('a leader makes nothing of what is meant for followers and candidates', () 
   expect(raft.ready()).toBeUndefined()
 })
 
-describe('a leader that hears of committed entries which it lacks', () => {
+describe('a leader that learns of committed entries missing from its log', () => {
   const claim = appendReply('3', 0, { term: 2, rejected: true, hintIndex: 5, hintTerm: 1 })
 
-  test('gives up before its first commit: whoever has them can lead', () => {
+  test('steps down if it has not committed yet, so that a member with those entries can lead', () => {
     const raft = makeLeader({ log: [1, 1], term: 1 })
     raft.step(claim)
     expect([raft.status().role, raft.logConflict]).toEqual(['follower', undefined])
   })
 
-  test('leads on after it, sends that member nothing, and does not count it', () => {
+  test('records a conflict if it has already committed, and excludes that member from appends and quorum', () => {
     const raft = makeLeader({ log: [1, 1], term: 1 })
     raft.step(appendReply('2', 3, { term: 2 }))
     raft.step(claim)
@@ -435,14 +435,14 @@ describe('a leader that hears of committed entries which it lacks', () => {
     expect(raft.status().role).not.toBe('leader')
   })
 
-  test('leads on where its log is the later one: then the others could not elect that member', () => {
+  test('stays leader if its log has a later term, because that member could not be elected', () => {
     const raft = makeLeader({ log: [1, 2], term: 2 })
     raft.step({ ...claim, term: 3 })
     expect(raft.status().role).toBe('leader')
   })
 })
 
-test('a new connection brings heartbeats at once, and only once', () => {
+test('a new peer connection triggers one immediate round of heartbeats', () => {
   const raft = makeSettledLeader()
   raft.reportConnected()
   expect(messagesOf(turn(raft), 'heartbeat').map(({ to }) => to)).toEqual([two, three])

@@ -1,4 +1,4 @@
-/** The log in memory: marks, merging, cutting off, compaction, limits in bytes. */
+/** Tests the in-memory Raft log: index tracking, merging, truncation, compaction and byte limits. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import fc from 'fast-check'
@@ -32,8 +32,8 @@ function marksOf(log: RaftLog) {
   return { compactIndex, lastIndex, commitIndex, appliedIndex, submittedIndex, writtenIndex }
 }
 
-describe('starting', () => {
-  test('a new log is empty, and everything before it has term 0', () => {
+describe('initialization', () => {
+  test('a new log is empty, and index 0 has term 0', () => {
     const log = makeLog([])
     expect(marksOf(log)).toEqual({
       compactIndex: 0,
@@ -46,7 +46,7 @@ describe('starting', () => {
     expect([log.termAt(0), log.lastTerm, log.lastStampMs, log.termAt(1)]).toEqual([0, 0, 0, undefined])
   })
 
-  test('what comes from the disk is written, and what was applied is committed even if the mark of that was lost', () => {
+  test('loaded entries count as written, and the commit index is raised to the applied index', () => {
     const log = makeLog([1, 1, 2], { commitIndex: 1, appliedIndex: 2 })
     expect(marksOf(log)).toMatchObject({ commitIndex: 2, appliedIndex: 2, submittedIndex: 3, writtenIndex: 3 })
     expect([log.hasUnwritten(), log.hasCommitted(), log.lastStampMs]).toEqual([false, false, 200])
@@ -55,26 +55,29 @@ describe('starting', () => {
   test.each([
     ['a gap', entries(2, 1)],
     ['a term that decreases', entries(1, 2, 1)],
-  ])('%s on disk is refused', (_name, broken) => {
+  ])('a stored log with %s is rejected', (_name, broken) => {
     const start = { snapshot: NOTHING_BEFORE, entries: broken, commitIndex: 0, appliedIndex: 0 }
     expect(() => new RaftLog(start)).toThrow(/on disk/)
   })
 
-  test('committed entries that the disk does not have are refused', () => {
+  test('a commit index beyond the stored entries is rejected', () => {
     expect(() => makeLog([1], { commitIndex: 2 })).toThrow('what was committed is on disk')
   })
 })
 
-describe('comparing', () => {
+describe('log comparison', () => {
   test.each([
     [2, 2, true],
     [1, 2, false],
     [3, 2, true],
     [1, 3, true],
     [9, 1, false],
-  ])('a log that ends at %i/%i is as complete as one of terms 1, 2: %s', (lastIndex, lastTerm, upToDate) => {
-    expect(makeLog([1, 2]).isUpToDate(lastIndex, lastTerm)).toBe(upToDate)
-  })
+  ])(
+    'a log that ends at index %i, term %i is at least as up to date as one with terms [1, 2]: %s',
+    (lastIndex, lastTerm, upToDate) => {
+      expect(makeLog([1, 2]).isUpToDate(lastIndex, lastTerm)).toBe(upToDate)
+    },
+  )
 
   test.each([
     [5, 5, 5],
@@ -83,11 +86,14 @@ describe('comparing', () => {
     [3, 1, 1],
     [5, 0, 0],
     [0, 0, 0],
-  ])('terms 1, 2, 4, 4, 5 can agree with an entry %i/%i at %i at the latest', (index, term, agreeIndex) => {
-    expect(makeLog([1, 2, 4, 4, 5]).findConflictByTerm(index, term)).toBe(agreeIndex)
-  })
+  ])(
+    'with terms [1, 2, 4, 4, 5], the last possible match for index %i, term %i is index %i',
+    (index, term, agreeIndex) => {
+      expect(makeLog([1, 2, 4, 4, 5]).findConflictByTerm(index, term)).toBe(agreeIndex)
+    },
+  )
 
-  test('what is committed matches whatever a leader says of it', () => {
+  test('matches() is true for committed entries and compares the term of later ones', () => {
     const log = makeLog([1, 1, 1], { commitIndex: 2 })
     expect([log.matches(1, 1), log.matches(2, 1), log.matches(3, 1), log.matches(3, 2), log.matches(4, 1)]).toEqual([
       true,
@@ -110,7 +116,7 @@ describe('merging', () => {
     [[1, 1, 1], 0, [2, 2], [2, 2], 0],
     [[1, 1], 2, [], [1, 1], 2],
   ])(
-    'terms %j after %i take over %j: %j, of which %i are still written',
+    'with terms %j, a merge after index %i of terms %j gives %j, and %i entries remain written',
     (before, prevIndex, merged, after, written) => {
       const log = makeLog(before)
       log.merge(prevIndex, entries(prevIndex + 1, ...merged))
@@ -120,19 +126,19 @@ describe('merging', () => {
     },
   )
 
-  test('a merge that would cut off a committed entry is a broken invariant', () => {
+  test('a merge that would truncate a committed entry throws', () => {
     const log = makeLog([1, 1], { commitIndex: 2 })
     expect(() => log.merge(0, entries(1, 2))).toThrow('a committed entry is never cut off')
   })
 
-  test('a merge that begins before the compaction point takes over what follows it', () => {
+  test('a merge that starts before the compaction point appends only the entries after that point', () => {
     const log = makeLog([1, 1], { commitIndex: 2, appliedIndex: 2 })
     log.compact(2)
     log.merge(0, entries(1, 1, 1, 2))
     expect(termsOf(log)).toEqual([2])
   })
 
-  test('a leader appends only at the end, with terms and stamps that do not decrease', () => {
+  test('a leader appends only at the end, and terms and timestamps never decrease', () => {
     const log = makeLog([1, 2])
     expect(() => log.append(makeEntry(4, 2, { stampMs: 200 }))).toThrow('at the end')
     expect(() => log.append(makeEntry(3, 1, { stampMs: 200 }))).toThrow('never decrease')
@@ -143,7 +149,7 @@ describe('merging', () => {
 })
 
 describe('writing', () => {
-  test('each entry is handed out once, and counts as written when that is said', () => {
+  test('each entry is returned for writing once, and counts as written after markWritten()', () => {
     const log = makeLog([1])
     log.merge(1, entries(2, 1, 1))
     expect(log.takeUnwritten()).toEqual(entries(2, 1, 1))
@@ -152,7 +158,7 @@ describe('writing', () => {
     expect(log.writtenIndex).toBe(3)
   })
 
-  test('what is cut off while it is being written does not count as written', () => {
+  test('entries that are truncated during a write do not count as written', () => {
     const log = makeLog([1])
     log.merge(1, entries(2, 1, 1))
     log.takeUnwritten()
@@ -164,7 +170,7 @@ describe('writing', () => {
 })
 
 describe('committing and applying', () => {
-  test('the commit index never goes back, nor past the end', () => {
+  test('the commit index never decreases or passes the end of the log', () => {
     const log = makeLog([1, 1, 1])
     log.commitTo(2)
     log.commitTo(1)
@@ -172,7 +178,7 @@ describe('committing and applying', () => {
     expect(() => log.commitTo(4)).toThrow('only entries that are here')
   })
 
-  test('committed entries are handed out once, cut by bytes, but never less than one', () => {
+  test('committed entries are returned once, in batches limited by bytes but with at least one entry', () => {
     const log = makeLog([1, 1, 1])
     log.commitTo(3)
     expect(log.takeCommitted(proposalBytes(1) * 2, 9)).toEqual(entries(1, 1, 1))
@@ -181,7 +187,7 @@ describe('committing and applying', () => {
     expect([log.takeCommitted(1, 9), log.hasCommitted()]).toEqual([[], false])
   })
 
-  test('committed entries are cut by their number too', () => {
+  test('batches of committed entries are also limited by entry count', () => {
     const log = makeLog([1, 1, 1, 1])
     log.commitTo(3)
     expect(log.takeCommitted(Number.POSITIVE_INFINITY, 2)).toEqual(entries(1, 1, 1))
@@ -189,7 +195,7 @@ describe('committing and applying', () => {
     expect([log.appliedIndex, log.hasCommitted()]).toEqual([3, false])
   })
 
-  test('a membership change that is committed and not applied is seen', () => {
+  test('a committed but unapplied membership change is detected', () => {
     const change = makeEntry(2, 1, { kind: EntryKind.membership })
     const all = [makeEntry(1, 1), change, makeEntry(3, 1)]
     const log = new RaftLog({ snapshot: NOTHING_BEFORE, entries: all, commitIndex: 1, appliedIndex: 0 })
@@ -209,23 +215,23 @@ describe('reading', () => {
     expect(log.slice(1, proposalBytes(1) * 2 - 1)).toEqual(entries(1, 1))
   })
 
-  test('what is compacted cannot be read', () => {
+  test('compacted entries cannot be read', () => {
     const log = makeLog([1, 1], { commitIndex: 2, appliedIndex: 2 })
     log.compact(1)
     expect(() => log.slice(1, 1)).toThrow('only kept entries can be read')
   })
 
-  test('an entry costs its data and a little more', () => {
+  test("an entry's size is its data length plus a fixed overhead", () => {
     expect(entryBytes(makeEntry(1, 1, { data: new Uint8Array(100) }))).toBe(proposalBytes(100))
   })
 
-  test('bytes between two marks count the entries after the first', () => {
+  test('bytesBetween() excludes the start index and includes the end index', () => {
     expect(makeLog([1, 1, 1]).bytesBetween(1, 3)).toBe(proposalBytes(1) * 2)
   })
 })
 
 describe('compaction and snapshots', () => {
-  test('compaction keeps term and stamp of its last entry, and only goes up to what is applied', () => {
+  test('compaction keeps the term and timestamp of the last compacted entry, and cannot pass the applied index', () => {
     const log = makeLog([1, 2, 3], { commitIndex: 2, appliedIndex: 2 })
     expect(() => log.compact(3)).toThrow('only applied entries')
     log.compact(2)
@@ -239,7 +245,7 @@ describe('compaction and snapshots', () => {
     ])
   })
 
-  test('a compacted log goes on as before, however often it is compacted', () => {
+  test('appends and reads keep working after repeated compactions', () => {
     const log = makeLog([])
     let index = 0
     for (let round = 0; round < 40; round++) {
@@ -253,7 +259,7 @@ describe('compaction and snapshots', () => {
     }
   })
 
-  test('a snapshot empties the log; nothing of it is on disk before the batch is', () => {
+  test('restoring a snapshot empties the log, and counts as written only after markWritten()', () => {
     const log = makeLog([1, 1, 1], { commitIndex: 2 })
     expect(() => log.restore({ ...NOTHING_BEFORE, index: 2, term: 1 })).toThrow('never takes back')
     log.restore({ ...NOTHING_BEFORE, index: 9, term: 4, stampMs: 450 })
@@ -271,7 +277,7 @@ describe('compaction and snapshots', () => {
   })
 })
 
-test('merging leaves what a naive log would hold', () => {
+test('merging gives the same result as a naive model of the log', () => {
   const runs = fc.array(fc.tuple(fc.nat(6), fc.array(fc.nat(1), { maxLength: 4 })), { maxLength: 12 })
   fc.assert(
     fc.property(runs, (messages) => {
@@ -294,7 +300,7 @@ test('merging leaves what a naive log would hold', () => {
   )
 })
 
-test('a compacted entry is let go at once, however few there are', async () => {
+test('compacted entries can be garbage collected immediately, even if there are only a few', async () => {
   let refs: WeakRef<object>[] = []
   const counted = () => {
     const made = entries(1, 1, 1, 1)

@@ -1,8 +1,7 @@
 /**
- * One member on a fake disk: drives a core turn by turn, applies what is committed, crashes and restarts.
+ * One Raft member on a fake disk. It runs the Raft core one iteration at a time, applies committed entries, and can crash and restart.
  *
- * Owns: the duties of a batch in their order, and what a crash loses. Leaves to others: the network between members, and
- * what is checked.
+ * This file defines the order in which a batch is processed and which state a crash loses. The network and the assertions are elsewhere.
  */
 import type { RaftConfig } from '../../src/raft/config.ts'
 import type { Message } from '../../src/raft/message.ts'

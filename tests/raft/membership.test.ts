@@ -1,4 +1,4 @@
-/** Voters and learners: order, majorities, and one change at a time. */
+/** Tests voters and learners: ordering, majorities and single-member changes. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { applyChange, majority, majorityIndex, makeMembership, tallyVotes } from '../../src/raft/membership.ts'
@@ -10,11 +10,11 @@ function change(kind: MembershipChange['kind'], id: string): MembershipChange {
   return { kind, id: memberId(id) }
 }
 
-test('members are sorted as unsigned numbers', () => {
+test('member ids are sorted as unsigned numbers', () => {
   expect(makeMembership(['ff', 'a', '10', '2'].map(memberId)).voters).toEqual(['2', 'a', '10', 'ff'])
 })
 
-test('nobody is listed twice, and there is a voter', () => {
+test('a membership with a duplicate id or without a voter is rejected', () => {
   expect(() => membership('11')).toThrow('listed once')
   expect(() => membership('1', '1')).toThrow('listed once')
   expect(() => membership('')).toThrow('has a voter')
@@ -27,11 +27,11 @@ test.each([
   [4, 3],
   [5, 3],
   [7, 4],
-])('of %i voters %i make a majority', (voters, needed) => {
+])('the majority of %i voters is %i', (voters, needed) => {
   expect(majority(voters)).toBe(needed)
 })
 
-test('the index that a majority has reached is what counting would find', () => {
+test('majorityIndex() returns the highest index that a majority has reached', () => {
   fc.assert(
     fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 9 }), (values) => {
       const reached = (index: number) => values.filter((value) => value >= index).length >= majority(values.length)
@@ -50,15 +50,18 @@ test.each([
   ['1234', '12', '34', 'lost'],
   ['123', '1456', '', 'open'],
   ['1', '1', '', 'won'],
-])('among %s, %s for and %s against: %s', (voters, granted, refused, expected) => {
-  const votes = new Map([
-    ...[...granted].map((id) => [memberId(id), true] as const),
-    ...[...refused].map((id) => [memberId(id), false] as const),
-  ])
-  expect(tallyVotes(membership(voters, '789'), votes)).toBe(expected)
-})
+])(
+  'with voters "%s", grants from "%s" and rejections from "%s", the election is %s',
+  (voters, granted, refused, expected) => {
+    const votes = new Map([
+      ...[...granted].map((id) => [memberId(id), true] as const),
+      ...[...refused].map((id) => [memberId(id), false] as const),
+    ])
+    expect(tallyVotes(membership(voters, '789'), votes)).toBe(expected)
+  },
+)
 
-describe('one change', () => {
+describe('applyChange', () => {
   test.each([
     ['addLearner', '4', membership('123', '459')],
     ['addVoter', '4', membership('1234', '59')],
@@ -66,7 +69,7 @@ describe('one change', () => {
     ['remove', '2', membership('13', '59')],
     ['remove', '9', membership('123', '5')],
     ['demote', '2', membership('13', '259')],
-  ] as const)('%s %s', (kind, id, after) => {
+  ] as const)('applies %s to member %s', (kind, id, after) => {
     expect(applyChange(membership('123', '59'), change(kind, id))).toEqual(after)
   })
 
@@ -77,18 +80,18 @@ describe('one change', () => {
     ['remove', '7'],
     ['demote', '5'],
     ['demote', '7'],
-  ] as const)('%s %s changes nothing where it is so already', (kind, id) => {
+  ] as const)('treats %s of member %s as a no-op when it does not apply', (kind, id) => {
     const before = membership('123', '5')
     expect(applyChange(before, change(kind, id))).toBe(before)
   })
 
-  test('the last voter stays', () => {
+  test('neither removes nor demotes the last voter', () => {
     const before = membership('1', '5')
     expect(applyChange(before, change('remove', '1'))).toBe(before)
     expect(applyChange(before, change('demote', '1'))).toBe(before)
   })
 
-  test('majorities before and after a change always meet', () => {
+  test('guarantees that any majority before a change overlaps any majority after it', () => {
     const ids = fc.subarray(['1', '2', '3', '4', '5', '6', '7'], { minLength: 1 })
     fc.assert(
       fc.property(

@@ -1,7 +1,7 @@
 /**
- * The Raft paper (Ongaro and Ousterhout, extended version), section by section, and what the thesis adds.
+ * Tests the rules of the Raft paper (Ongaro and Ousterhout, extended version) section by section, and the additions from Ongaro's thesis.
  *
- * Each test names the rule that it checks. Where the core differs from the paper, the test says so.
+ * Each test names the rule that it checks, and notes where this implementation differs from the paper.
  */
 import { describe, expect, test } from 'vitest'
 import type { Raft } from '../../src/raft/raft.ts'
@@ -62,7 +62,7 @@ describe('5.1 Raft basics', () => {
     expect(raft.status()).toMatchObject({ role: 'follower', term: 7, vote: undefined, leader: '2' })
   })
 
-  test('a message of an earlier term is turned away, and its sender is told the present term', () => {
+  test('an append from an earlier term is rejected, and the reply carries the current term', () => {
     const raft = makeRaft({ term: 2 })
     raft.step(append(0, 0, [makeEntry(1, 1)], 1, { term: 1 }))
     expect(turn(raft)).toEqual(
@@ -71,7 +71,7 @@ describe('5.1 Raft basics', () => {
     expect(raft.status()).toMatchObject({ lastIndex: 0, leader: undefined })
   })
 
-  test('a vote of an earlier term is refused, and an answer of an earlier term counts for nothing', () => {
+  test('a vote request from an earlier term is rejected, and a vote from an earlier term is ignored', () => {
     const raft = makeCandidate({ term: 2 })
     raft.step(make('vote', { term: 2, lastIndex: 9, lastTerm: 2, transfer: false }))
     raft.step(make('voteReply', { term: 2, granted: true }))
@@ -92,7 +92,7 @@ describe('5.2 Leader election', () => {
     expect(raft.ready()).toBeUndefined()
   })
 
-  test('a follower that hears from its leader stays a follower', () => {
+  test('a follower that receives heartbeats stays a follower', () => {
     const raft = makeRaft()
     for (let i = 0; i < 5; i++) {
       raft.step(heartbeat(0))
@@ -101,7 +101,7 @@ describe('5.2 Leader election', () => {
     expect(raft.status()).toMatchObject({ role: 'follower', leader: '2' })
   })
 
-  test('a follower that hears nothing for its election timeout stands: with a pre-vote, which the paper does not have', () => {
+  test('a follower campaigns after an election timeout, starting with a pre-vote (not in the paper)', () => {
     const raft = makeRaft({ term: 1 })
     ticks(raft, CONFIG.electionTicks)
     expect(turn(raft).messages).toEqual([
@@ -110,7 +110,7 @@ describe('5.2 Leader election', () => {
     ])
   })
 
-  test('a candidate votes for itself in a new term, and asks the others', () => {
+  test('a candidate votes for itself in a new term and requests votes from the other voters', () => {
     const raft = makeRaft({ term: 1 })
     raft.campaign()
     turn(raft)
@@ -128,7 +128,7 @@ describe('5.2 Leader election', () => {
     )
   })
 
-  test('a candidate whose election does not end begins another', () => {
+  test('a candidate starts a new election when the current one times out', () => {
     const raft = makeCandidate()
     ticks(raft, CONFIG.electionTicks)
     expect(raft.status()).toMatchObject({ role: 'preCandidate', term: 1 })
@@ -146,25 +146,28 @@ describe('5.2 Leader election', () => {
     ['1234', '2', '', 'candidate'],
     ['1234', '2', '34', 'follower'],
     ['1234', '23', '', 'leader'],
-  ])('among %s, votes of %s and refusals of %s make a candidate a %s', (voters, granted, refused, role) => {
-    const raft = makeCandidate({ voters })
-    for (const from of granted) raft.step(make('voteReply', { from, granted: true }))
-    for (const from of refused) raft.step(make('voteReply', { from, granted: false }))
-    expect(raft.status().role).toBe(role)
-  })
+  ])(
+    'with voters "%s", grants from "%s" and rejections from "%s", a candidate ends up as %s',
+    (voters, granted, refused, role) => {
+      const raft = makeCandidate({ voters })
+      for (const from of granted) raft.step(make('voteReply', { from, granted: true }))
+      for (const from of refused) raft.step(make('voteReply', { from, granted: false }))
+      expect(raft.status().role).toBe(role)
+    },
+  )
 
   test.each([
     [undefined, true],
     ['2', true],
     ['3', false],
-  ])('a follower gives one vote in a term: with a vote for %s, granting 2 is %s', (vote, granted) => {
+  ])('a follower votes once per term: with an existing vote for %s, it grants member 2: %s', (vote, granted) => {
     const raft = makeRaft({ term: 1, ...(vote === undefined ? {} : { vote }) })
     raft.step(make('vote', { lastIndex: 0, lastTerm: 0, transfer: false }))
     expect(messagesOf(turn(raft), 'voteReply')).toEqual([make('voteReply', { from: '1', to: '2', granted })])
     expect(raft.status().vote).toBe(granted ? '2' : vote)
   })
 
-  test('a vote leaves only after it is on disk', () => {
+  test('a vote is sent only after it is on disk', () => {
     const raft = makeRaft()
     raft.step(make('vote', { lastIndex: 0, lastTerm: 0, transfer: false }))
     const ready = turn(raft)
@@ -182,7 +185,7 @@ describe('5.2 Leader election', () => {
     }
   })
 
-  test('waits are drawn from one to two election timeouts', () => {
+  test('election timeouts are randomized between one and two times the configured timeout', () => {
     const waits = new Set<number>()
     for (let draw = 0; draw < 1; draw += 0.05) {
       const raft = makeRaft({ config: { random: () => draw } })
@@ -199,7 +202,7 @@ describe('5.2 Leader election', () => {
     )
   })
 
-  test('a split vote ends, for the next waits differ', () => {
+  test('a split vote is resolved because the candidates pick different timeouts', () => {
     const draws = [0, 0.5]
     const [one, other] = draws.map((draw) => makeCandidate({ config: { random: () => draw } })) as [Raft, Raft]
     ticks(one, CONFIG.electionTicks)
@@ -210,7 +213,7 @@ describe('5.2 Leader election', () => {
 })
 
 describe('5.3 Log replication', () => {
-  test('a leader appends what is proposed, and sends it to all while its own disk writes', () => {
+  test('a leader appends a proposal and sends it to all followers in parallel with its own disk write', () => {
     const raft = makeSettledLeader()
     expect(raft.propose([makeProposal(3)])).toBe('accepted')
     const entry = makeEntry(2, 1, { data: new Uint8Array(3) })
@@ -223,7 +226,7 @@ describe('5.3 Log replication', () => {
     )
   })
 
-  test('an entry is committed when a majority has it, applied, and the followers are told', () => {
+  test('an entry on a majority is committed and applied, and the followers get the new commit index', () => {
     const raft = makeSettledLeader()
     raft.propose([makeProposal()])
     turn(raft)
@@ -246,7 +249,7 @@ describe('5.3 Log replication', () => {
     ['12345', '2345', true],
     ['1234', '2', false],
     ['1234', '23', true],
-  ])('among %s, acknowledgements of %s commit: %s', (voters, from, committed) => {
+  ])('with voters "%s" and acknowledgements from "%s", the entry is committed: %s', (voters, from, committed) => {
     const raft = makeSettledLeader({ voters })
     raft.propose([makeProposal()])
     turn(raft)
@@ -255,7 +258,7 @@ describe('5.3 Log replication', () => {
   })
 
   test.each([[[1]], [[2]], [[1, 2]], [[1, 1]]])(
-    'committing an entry commits all before it, those of earlier leaders %j included',
+    'committing an entry also commits all earlier entries, including those from terms %j',
     (log) => {
       const raft = makeLeader({ log, term: 2 })
       expect(raft.status().commitIndex).toBe(0)
@@ -269,7 +272,7 @@ describe('5.3 Log replication', () => {
     [1, 1, 1],
     [2, 2, 2],
     [3, 2, 2],
-  ])('a follower told of commit index %i with two entries commits up to %i', (told, commitIndex) => {
+  ])('a follower with two entries that receives commit index %i commits up to %i', (told, commitIndex) => {
     const raft = makeRaft()
     raft.step(append(0, 0, [makeEntry(1, 1), makeEntry(2, 1)], told))
     const ready = turn(raft)
@@ -285,7 +288,7 @@ describe('5.3 Log replication', () => {
     [2, 3, true, 2, 2],
     [3, 3, true, 2, 2],
     [2, 1, true, 1, 1],
-  ])('a follower checks that the logs agree at %i/%i: refused is %s, and it hints at %i/%i', (...row) => {
+  ])('an append after index %i, term %i gets a reply with rejected=%s and hint %i/%i (index/term)', (...row) => {
     const [prevIndex, prevTerm, rejected, hintIndex, hintTerm] = row
     const raft = makeRaft({ log: [1, 2], term: 3, commitIndex: 1 })
     raft.step(append(prevIndex, prevTerm, [], 1, { term: 3 }))
@@ -300,13 +303,16 @@ describe('5.3 Log replication', () => {
     [0, 0, [1], [1, 2]],
     [0, 0, [3], [3]],
     [1, 1, [2, 3], [1, 2, 3]],
-  ])('after %i/%i a follower with terms 1, 2 takes over terms %j and holds %j', (...row) => {
-    const [prevIndex, prevTerm, terms, after] = row
-    const raft = makeRaft({ log: [1, 2], term: 4 })
-    const entries = terms.map((term, i) => makeEntry(prevIndex + 1 + i, term))
-    raft.step(append(prevIndex, prevTerm, entries, 0, { term: 4 }))
-    expect(logAfter([1, 2], turn(raft).entries)).toEqual(after)
-  })
+  ])(
+    'a follower with terms [1, 2], given an append after index %i, term %i with terms %j, ends up with %j',
+    (...row) => {
+      const [prevIndex, prevTerm, terms, after] = row
+      const raft = makeRaft({ log: [1, 2], term: 4 })
+      const entries = terms.map((term, i) => makeEntry(prevIndex + 1 + i, term))
+      raft.step(append(prevIndex, prevTerm, entries, 0, { term: 4 }))
+      expect(logAfter([1, 2], turn(raft).entries)).toEqual(after)
+    },
+  )
 
   test.each([
     ['a', [1, 1, 1, 4, 4, 5, 5, 6, 6]],
@@ -315,7 +321,7 @@ describe('5.3 Log replication', () => {
     ['d', [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7]],
     ['e', [1, 1, 1, 4, 4, 4, 4]],
     ['f', [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
-  ])('figure 7 (%s): a leader brings any log to agree with its own', (_name, log) => {
+  ])('figure 7 (%s): a leader makes a divergent follower log match its own', (_name, log) => {
     const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6]
     const leader = makeLeader({ log: leaderLog, term: 7 })
     const follower = makeRaft({ config: { id: memberId('2') }, log, term: 7 })
@@ -340,7 +346,7 @@ describe('5.3 Log replication', () => {
 })
 
 describe('5.4.1 Election restriction', () => {
-  test('a request for votes tells how complete the log of the candidate is', () => {
+  test("a vote request carries the index and term of the candidate's last entry", () => {
     const ready = turnAfterPreVote(makeRaft({ log: [1, 2], term: 3 }))
     expect(messagesOf(ready, 'vote')[0]).toMatchObject({ lastIndex: 2, lastTerm: 2 })
   })
@@ -356,7 +362,7 @@ describe('5.4.1 Election restriction', () => {
     [[2], 2, 1, false],
     [[1, 2], 9, 1, false],
   ])(
-    'a voter with terms %j in its log grants a candidate whose last is %i/%i: %s',
+    'a voter with log terms %j votes for a candidate whose log ends at index %i, term %i: %s',
     (log, lastIndex, lastTerm, granted) => {
       const raft = makeRaft({ log, term: 3 })
       raft.step(make('vote', { term: 4, lastIndex, lastTerm, transfer: false }))
@@ -366,7 +372,7 @@ describe('5.4.1 Election restriction', () => {
 })
 
 describe('5.4.2 Committing entries from previous terms', () => {
-  test('a leader counts copies only of entries of its own term', () => {
+  test('a leader commits by counting replicas only for entries from its own term', () => {
     const raft = makeLeader({ log: [1, 2], term: 2 })
     raft.step(appendReply('2', 1, { term: 3 }))
     raft.step(appendReply('3', 2, { term: 3 }))
@@ -386,7 +392,7 @@ describe('5.4.3 Safety argument', () => {
 })
 
 describe('5.5 Follower and candidate crashes', () => {
-  test('an append that comes twice changes nothing the second time, and is answered the same', () => {
+  test('a duplicate append changes nothing and gets the same reply', () => {
     const raft = makeRaft()
     const message = append(0, 0, [makeEntry(1, 1), makeEntry(2, 1)], 0)
     raft.step(message)
@@ -395,21 +401,21 @@ describe('5.5 Follower and candidate crashes', () => {
     expect(turn(raft)).toEqual(batch({ messagesAfterSync: first.messagesAfterSync }))
   })
 
-  test('an old, shorter append cuts nothing off', () => {
+  test('a stale, shorter append does not truncate the log', () => {
     const raft = makeRaft({ log: [1, 1, 1], term: 1 })
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
     expect(turn(raft).entries).toEqual([])
     expect(raft.status().lastIndex).toBe(3)
   })
 
-  test('a restarted member keeps term, vote and log, and takes up its role as a follower', () => {
+  test('a restarted member keeps its term, vote and log, and starts as a follower', () => {
     const raft = makeRaft({ log: [1, 1], term: 3, vote: '2', commitIndex: 1 })
     expect(raft.status()).toMatchObject({ role: 'follower', term: 3, vote: '2', lastIndex: 2, commitIndex: 1 })
     raft.step(make('vote', { from: '3', term: 3, lastIndex: 9, lastTerm: 3, transfer: false }))
     expect(messagesOf(turn(raft), 'voteReply')[0]?.granted).toBe(false)
   })
 
-  test('a leader repeats what a follower did not answer, as long as it takes', () => {
+  test('a leader keeps resending entries that a follower has not acknowledged', () => {
     const raft = makeLeader()
     for (let i = 0; i < 3; i++) {
       ticks(raft, CONFIG.heartbeatTicks)
@@ -422,7 +428,7 @@ describe('5.5 Follower and candidate crashes', () => {
 })
 
 describe('7 Log compaction', () => {
-  test('a leader sends a snapshot when it no longer has what the follower lacks', () => {
+  test('a leader sends a snapshot when the entries that a follower needs are compacted', () => {
     const raft = makeSettledLeader({ voters: '123', learners: '4', log: [1, 1], commitIndex: 2 })
     raft.compact(3)
     raft.applyMembership({ kind: 'addLearner', id: memberId('5') })
@@ -456,7 +462,7 @@ describe('7 Log compaction', () => {
     expect(raft.status().membership).toEqual(membership('12', '3'))
   })
 
-  test('a snapshot of a prefix of the log keeps what follows it', () => {
+  test('a snapshot that covers a prefix of the log keeps the entries after it', () => {
     const raft = makeRaft({ log: [1, 1, 1], term: 1 })
     const snapshot = { index: 2, term: 1, stampMs: 0, membership: membership('123') }
     raft.step(make('installSnapshot', { snapshot }))
@@ -469,13 +475,13 @@ describe('7 Log compaction', () => {
 })
 
 describe('8 Client interaction', () => {
-  test('a new leader appends an entry of its term at once', () => {
+  test('a new leader immediately appends a no-op entry in its term', () => {
     const raft = makeCandidate({ log: [1], term: 1 })
     raft.step(make('voteReply', { term: 2, granted: true }))
     expect(turn(raft).entries).toEqual([makeNoop(2, 2)])
   })
 
-  test('a leader answers a read only after a majority has confirmed that it still leads', () => {
+  test('a leader serves a read only after a majority has confirmed its leadership', () => {
     const raft = makeSettledLeader()
     raft.read(9)
     expect(messagesOf(turn(raft), 'heartbeat').map((message) => message.readRound)).toEqual([1, 1])
@@ -484,14 +490,14 @@ describe('8 Client interaction', () => {
   })
 })
 
-describe('Thesis', () => {
-  test('3.10: a leader hands over to a member that has the whole log by asking it to stand at once', () => {
+describe('Raft thesis', () => {
+  test('3.10: a leader transfers leadership to an up-to-date member by sending timeoutNow', () => {
     const raft = makeSettledLeader()
     expect(raft.transferLeadership(memberId('3'))).toBe(true)
     expect(turn(raft)).toEqual(batch({ messages: [make('timeoutNow', { from: '1', to: '3' })] }))
   })
 
-  test('3.10: who is asked to stand does so without a pre-vote, and its request overrides leases', () => {
+  test('3.10: a transferee campaigns without a pre-vote, and its vote request overrides leader leases', () => {
     const heir = makeRaft({ term: 1 })
     heir.step(heartbeat(0))
     heir.step(make('timeoutNow', {}))
@@ -509,7 +515,7 @@ describe('Thesis', () => {
     expect(raft.status().role).toBe('follower')
   })
 
-  test('4.2.3: a member that heard from its leader lately does not vote, nor take over the term', () => {
+  test('4.2.3: a member with recent leader contact ignores vote requests and keeps its term', () => {
     const raft = makeRaft({ term: 1 })
     raft.step(heartbeat(0))
     turn(raft)
@@ -520,7 +526,7 @@ describe('Thesis', () => {
     expect(raft.status().term).toBe(1)
   })
 
-  test('6.2: a leader that hears from no majority steps down', () => {
+  test('6.2: a leader steps down when no majority replies within an election timeout', () => {
     const raft = makeSettledLeader()
     ticks(raft, CONFIG.electionTicks)
     raft.step(make('heartbeatReply', { readRound: 0 }))
@@ -538,7 +544,7 @@ describe('Thesis', () => {
     expect(messagesOf(turn(raft), 'heartbeat')).toHaveLength(2)
   })
 
-  test('9.6: a pre-vote is granted for a later term and a log as complete, and changes nothing', () => {
+  test('9.6: a pre-vote is granted only for a later term and an up-to-date log, and changes no state', () => {
     const raft = makeRaft({ log: [1], term: 1 })
     raft.step(make('preVote', { term: 2, lastIndex: 1, lastTerm: 1 }))
     raft.step(make('preVote', { from: '3', term: 2, lastIndex: 0, lastTerm: 0 }))
@@ -554,7 +560,7 @@ describe('Thesis', () => {
     )
   })
 
-  test('10.2.1: a leader writes beside its followers, and may commit before its own disk has the entry', () => {
+  test('10.2.1: a leader writes in parallel with its followers and can commit before its own write ends', () => {
     const raft = makeSettledLeader()
     raft.propose([makeProposal()])
     raft.ready()

@@ -1,4 +1,4 @@
-/** One follower as its leader sees it: the three states, and the window of appends in flight. */
+/** Tests the leader's progress tracking for one follower: the three states, and the window of in-flight appends. */
 import { describe, expect, test } from 'vitest'
 import { Progress } from '../../src/raft/progress.ts'
 import { memberId } from '../../src/raft/types.ts'
@@ -20,8 +20,8 @@ function stateOf(progress: Progress) {
   return { state, matchIndex, nextIndex, isPaused, inflightCount, inflightBytes }
 }
 
-describe('probe', () => {
-  test('one append goes, and the next waits for an answer to it or to a heartbeat', () => {
+describe('probe state', () => {
+  test('pauses after one append until an append reply or heartbeat reply arrives', () => {
     const progress = makeProgress()
     progress.sent(6, 100, 3)
     expect(stateOf(progress)).toEqual({
@@ -41,21 +41,21 @@ describe('probe', () => {
     [4, 2, 3],
     [4, 9, 4],
     [4, 0, 1],
-  ])('a refusal of %i with a hint at %i goes back to %i', (rejected, agree, nextIndex) => {
+  ])('on a rejection of index %i with hint %i, moves nextIndex back to %i', (rejected, agree, nextIndex) => {
     const progress = makeProgress(5)
     progress.sent(4, 0, 0)
     expect(progress.backOff(rejected, agree)).toBe(true)
     expect(stateOf(progress)).toMatchObject({ state: 'probe', nextIndex, isPaused: false })
   })
 
-  test('a refusal of another probe is an old one', () => {
+  test('ignores a stale rejection of an earlier probe', () => {
     const progress = makeProgress(5)
     progress.sent(4, 0, 0)
     expect(progress.backOff(3, 1)).toBe(false)
     expect(stateOf(progress)).toMatchObject({ nextIndex: 5, isPaused: true })
   })
 
-  test('no refusal goes back below what is known to match', () => {
+  test('never moves nextIndex below matchIndex + 1 on a rejection', () => {
     const progress = makeProgress(9)
     progress.acknowledge(4)
     expect(progress.backOff(8, 1)).toBe(true)
@@ -63,8 +63,8 @@ describe('probe', () => {
   })
 })
 
-describe('replicate', () => {
-  test('appends go ahead of the answers until the window is full by count', () => {
+describe('replicate state', () => {
+  test('pipelines appends until the in-flight count limit is reached', () => {
     const progress = makeReplicating(4, 2)
     progress.sent(6, 100, 4)
     progress.sent(7, 50, 4)
@@ -78,7 +78,7 @@ describe('replicate', () => {
     })
   })
 
-  test('or by bytes, which the last append may overshoot', () => {
+  test('pauses at the in-flight byte limit, which the last append may exceed', () => {
     const progress = makeReplicating(4, 9, 100)
     progress.sent(5, 99, 4)
     expect(progress.isPaused).toBe(false)
@@ -86,13 +86,13 @@ describe('replicate', () => {
     expect(stateOf(progress)).toMatchObject({ isPaused: true, inflightBytes: 599 })
   })
 
-  test('an append without entries takes no place', () => {
+  test('does not count an empty append as in flight', () => {
     const progress = makeReplicating(4, 1)
     progress.sent(4, 0, 4)
     expect(stateOf(progress)).toMatchObject({ isPaused: false, inflightCount: 0, nextIndex: 5 })
   })
 
-  test('an answer frees all that it covers, however the ring has turned', () => {
+  test('frees all acknowledged appends, even after the ring buffer wraps around', () => {
     const progress = makeReplicating(0, 3)
     for (let index = 1; index <= 20; index += 2) {
       progress.sent(index, 10, 0)
@@ -104,12 +104,12 @@ describe('replicate', () => {
     }
   })
 
-  test('an old answer is no news', () => {
+  test('ignores a stale acknowledgement', () => {
     const progress = makeReplicating(4)
     expect([progress.acknowledge(3), progress.acknowledge(4), progress.matchIndex]).toEqual([false, false, 4])
   })
 
-  test('a refusal goes back to probing where the logs may agree, and empties the window', () => {
+  test('returns to probing at the hinted index and clears in-flight appends on a rejection', () => {
     const progress = makeReplicating(4)
     progress.sent(6, 100, 4)
     progress.sent(8, 100, 4)
@@ -125,7 +125,7 @@ describe('replicate', () => {
     expect(makeReplicating(4).backOff(4, 0)).toBe(false)
   })
 
-  test('an answer to a heartbeat frees one place of a full window, and makes an append due where entries lack', () => {
+  test('on a heartbeat reply, frees one slot of a full window and schedules an append if entries are missing', () => {
     const progress = makeReplicating(4, 2)
     progress.sent(5, 10, 4)
     progress.sent(6, 10, 4)
@@ -138,7 +138,7 @@ describe('replicate', () => {
     expect(progress.appendDue).toBe(false)
   })
 
-  test('what the follower knows of the commit index once all arrived is remembered', () => {
+  test('tracks the commit index that has been sent to the follower', () => {
     const progress = makeReplicating(4)
     progress.sent(6, 10, 3)
     expect(progress.sentCommitIndex).toBe(3)
@@ -149,8 +149,8 @@ describe('replicate', () => {
   })
 })
 
-describe('snapshot', () => {
-  test('nothing is sent until the follower has it; then it goes on right behind', () => {
+describe('snapshot state', () => {
+  test('pauses appends during the transfer, then probes from the index after the snapshot', () => {
     const progress = makeProgress()
     progress.becomeSnapshot(9)
     progress.onHeartbeatReply(12)
@@ -159,7 +159,7 @@ describe('snapshot', () => {
     expect(stateOf(progress)).toMatchObject({ state: 'probe', nextIndex: 10, isPaused: false })
   })
 
-  test('when it failed, the next try waits for a sign of life', () => {
+  test('waits for a reply from the follower before retrying a failed snapshot', () => {
     const progress = makeProgress()
     progress.becomeSnapshot(9)
     progress.snapshotFailed()
@@ -169,7 +169,7 @@ describe('snapshot', () => {
   })
 })
 
-test('broken invariants are found', () => {
+test('check() throws when matchIndex or nextIndex violates an invariant', () => {
   const progress = makeReplicating(4)
   progress.check(4)
   expect(() => progress.check(3)).toThrow('never matches more')

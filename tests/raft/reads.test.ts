@@ -1,4 +1,4 @@
-/** Rounds of linearizable reads, on the leader and on followers: whole batches. */
+/** Tests ReadIndex rounds for linearizable reads, on the leader and on followers. Compares whole batches. */
 import { describe, expect, test } from 'vitest'
 import { memberId } from '../../src/raft/types.ts'
 import {
@@ -25,8 +25,8 @@ function makeFollower(options: Parameters<typeof makeRaft>[0] = {}) {
   return raft
 }
 
-describe('on the leader', () => {
-  test('all reads that wait share one round, sent to voters only', () => {
+describe('linearizable reads on the leader', () => {
+  test('all pending reads share one heartbeat round, which is sent only to voters', () => {
     const raft = makeSettledLeader({ learners: '4' })
     raft.read(10)
     raft.read(11)
@@ -51,7 +51,7 @@ describe('on the leader', () => {
     )
   })
 
-  test('reads that come while a round is under way join the next', () => {
+  test('reads that arrive during a round wait for the next round', () => {
     const raft = makeSettledLeader()
     raft.read(10)
     turn(raft)
@@ -73,7 +73,7 @@ describe('on the leader', () => {
     expect(turn(raft).reads).toEqual([{ context: 11, index: 1 }])
   })
 
-  test('a round is repeated with the next heartbeats until it is proved', () => {
+  test('a round is repeated with each heartbeat until a majority confirms it', () => {
     const raft = makeSettledLeader()
     raft.read(10)
     turn(raft)
@@ -85,7 +85,7 @@ describe('on the leader', () => {
     expect(messagesOf(turn(raft), 'heartbeat').map((message) => message.readRound)).toEqual([0, 0])
   })
 
-  test('the index is what was committed when the round began', () => {
+  test('the read index is the commit index at the start of the round', () => {
     const raft = makeSettledLeader()
     raft.propose([makeProposal()])
     raft.read(10)
@@ -95,7 +95,7 @@ describe('on the leader', () => {
     expect(turn(raft).reads).toEqual([{ context: 10, index: 1 }])
   })
 
-  test('five voters need two confirmations', () => {
+  test('with five voters, a read needs confirmations from two different followers', () => {
     const raft = makeSettledLeader({ voters: '12345' })
     raft.read(10)
     turn(raft)
@@ -106,7 +106,7 @@ describe('on the leader', () => {
     expect(turn(raft).reads).toHaveLength(1)
   })
 
-  test('a lone voter answers at once, itself and its learners', () => {
+  test("a single voter serves its own reads and its learners' reads without a heartbeat round", () => {
     const raft = makeSettledLeader({ voters: '1', learners: '4' })
     raft.read(10)
     raft.step(make('readIndex', { from: '4', round: 77 }))
@@ -118,7 +118,7 @@ describe('on the leader', () => {
     )
   })
 
-  test('removing the last other voter proves the round under way', () => {
+  test('removing the only other voter completes the current round', () => {
     const raft = makeSettledLeader({ voters: '12' })
     raft.read(10)
     turn(raft)
@@ -126,7 +126,7 @@ describe('on the leader', () => {
     expect(turn(raft).reads).toEqual([{ context: 10, index: 1 }])
   })
 
-  test('a follower’s question joins the round, and is answered once however often it was asked', () => {
+  test("a follower's readIndex request joins the round, and duplicates get a single reply", () => {
     const raft = makeSettledLeader()
     raft.step(make('readIndex', { from: '3', round: 5 }))
     raft.step(make('readIndex', { from: '3', round: 5 }))
@@ -140,7 +140,7 @@ describe('on the leader', () => {
     expect(messagesOf(turn(raft), 'heartbeat')).toHaveLength(2)
   })
 
-  test('a later question of a follower replaces the one before it, and a stranger is not heard', () => {
+  test("a follower's newer readIndex request replaces its older one, and a non-member's is ignored", () => {
     const raft = makeLeader()
     raft.step(make('readIndex', { from: '3', round: 5 }))
     raft.step(make('readIndex', { from: '3', round: 6 }))
@@ -153,7 +153,7 @@ describe('on the leader', () => {
     ])
   })
 
-  test('more reads than may wait are dropped at once', () => {
+  test('reads beyond the pending read limit are dropped immediately', () => {
     const raft = makeSettledLeader({ config: { readsMax: 2 } })
     for (const context of [1, 2, 3]) raft.read(context)
     expect(turn(raft).readsDropped).toEqual([3])
@@ -165,10 +165,10 @@ describe('on the leader', () => {
   })
 })
 
-describe('on a follower', () => {
+describe('linearizable reads on a follower', () => {
   const question = (round: number) => make('readIndex', { from: '1', to: '2', round })
 
-  test('all reads that wait share one question', () => {
+  test('all pending reads share one readIndex request', () => {
     const raft = makeFollower()
     raft.read(10)
     raft.read(11)
@@ -187,7 +187,7 @@ describe('on a follower', () => {
     )
   })
 
-  test('an answer to another question is none', () => {
+  test('a reply with a different round number is ignored', () => {
     const raft = makeFollower()
     raft.read(10)
     turn(raft)
@@ -196,7 +196,7 @@ describe('on a follower', () => {
     expect(raft.ready()).toBeUndefined()
   })
 
-  test('the question is repeated at every heartbeat interval until it is answered', () => {
+  test('the readIndex request is resent every heartbeat interval until a reply arrives', () => {
     const raft = makeFollower()
     raft.read(10)
     turn(raft)
@@ -210,7 +210,7 @@ describe('on a follower', () => {
     expect(raft.ready()).toBeUndefined()
   })
 
-  test('the question is repeated once in a turn, however many intervals have passed', () => {
+  test('the readIndex request is resent only once per iteration, however many intervals have passed', () => {
     const raft = makeFollower()
     raft.read(10)
     turn(raft)
@@ -218,7 +218,7 @@ describe('on a follower', () => {
     expect(turn(raft)).toEqual(batch({ messages: [question(1)] }))
   })
 
-  test('reads are dropped when the leader changes, and at once where there is none', () => {
+  test('reads are dropped when the leader changes, and immediately when there is no leader', () => {
     const raft = makeFollower()
     raft.read(10)
     turn(raft)
@@ -230,7 +230,7 @@ describe('on a follower', () => {
     expect(turn(raft).readsDropped).toEqual([12])
   })
 
-  test('the numbers of questions begin at random, so that answers to an earlier life fit none of this one', () => {
+  test('round numbers start at a random value, so that replies from before a restart do not match', () => {
     const first = (draw: number) => {
       const raft = makeFollower({ config: { random: () => draw } })
       raft.read(1)

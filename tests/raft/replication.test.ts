@@ -1,4 +1,4 @@
-/** What a leader sends to which follower in a turn: whole batches. */
+/** Tests which messages a leader sends to each follower in one iteration. Compares whole batches. */
 import { describe, expect, test } from 'vitest'
 import { memberId } from '../../src/raft/types.ts'
 import {
@@ -27,7 +27,7 @@ const to3 = { from: '1', to: '3' }
 const two = memberId('2')
 
 describe('appends', () => {
-  test('everything proposed in a turn shares one append to each follower, and the followers share the entries', () => {
+  test('all proposals of one iteration go in one append per follower, and the appends share one array', () => {
     const raft = makeSettledLeader()
     raft.propose([makeProposal(1), makeProposal(2)])
     raft.propose([makeProposal(3)])
@@ -52,7 +52,7 @@ describe('appends', () => {
     ])
   })
 
-  test('a commit alone waits for the next entries, for a tick, or to be asked for', () => {
+  test('a new commit index is not sent until the next entries, the next tick or an explicit flush', () => {
     const raft = makeSettledLeader()
     const commitWrite = (index: number): void => {
       raft.propose([makeProposal()])
@@ -85,7 +85,7 @@ describe('appends', () => {
     expect(raft.ready()?.messages).toEqual([append(4, 1, [], 4, to2), append(4, 1, [], 4, to3)])
   })
 
-  test('a follower whose client waits for a commit is told of it at once, and only that one', () => {
+  test('a commit is sent immediately only to the follower that forwarded the proposal', () => {
     const raft = makeSettledLeader()
     raft.step(make('propose', { from: '3', proposals: [{ ...makeProposal(), origin: memberId('3') }] }))
     turn(raft)
@@ -95,7 +95,7 @@ describe('appends', () => {
     expect(raft.hasUnsentCommit).toBe(true)
   })
 
-  test('a follower is told of a commit once', () => {
+  test('each commit index is sent to a follower only once', () => {
     const raft = makeSettledLeader()
     raft.propose([makeProposal()])
     turn(raft)
@@ -106,7 +106,7 @@ describe('appends', () => {
     expect(raft.ready()).toBeUndefined()
   })
 
-  test('more than fits one append goes out in several, as far as the window reaches', () => {
+  test('entries that exceed one append are split across several, up to the in-flight limit', () => {
     const raft = makeSettledLeader({ config: { appendBytesMax: proposalBytes(1) * 2, inflightCountMax: 2 } })
     raft.propose([1, 1, 1, 1, 1].map((bytes) => makeProposal(bytes)))
     const sent = messagesOf(turn(raft), 'append').filter((message) => message.to === '2')
@@ -120,7 +120,7 @@ describe('appends', () => {
     expect(next.map(({ prevIndex, entries }) => [prevIndex, entries.length])).toEqual([[5, 1]])
   })
 
-  test('an entry larger than an append or the window goes alone', () => {
+  test('an entry larger than the append or in-flight byte limit is sent on its own', () => {
     const raft = makeSettledLeader({ config: { appendBytesMax: 10, inflightBytesMax: 10 } })
     raft.propose([makeProposal(500), makeProposal(500)])
     expect(messagesOf(turn(raft), 'append').map(({ to, entries }) => [to, entries.length])).toEqual([
@@ -129,7 +129,7 @@ describe('appends', () => {
     ])
   })
 
-  test('the commit index of an append is the leader’s, however far the follower is', () => {
+  test("an append carries the leader's commit index, however far behind the follower is", () => {
     const raft = makeLeader({ log: [1, 1], term: 1, commitIndex: 2 })
     raft.step(appendReply('2', 2, { term: 2, rejected: true, hintIndex: 0 }))
     const [message] = messagesOf(turn(raft), 'append')
@@ -138,7 +138,7 @@ describe('appends', () => {
 })
 
 describe('probing', () => {
-  test('a new leader sends one append with its first entry, and waits', () => {
+  test('a new leader sends one append with its first entry and waits for the reply', () => {
     const raft = makeLeader({ log: [1], term: 1 })
     raft.propose([makeProposal()])
     expect(messagesOf(turn(raft), 'append')).toEqual([])
@@ -146,7 +146,7 @@ describe('probing', () => {
     expect(messagesOf(turn(raft), 'append')).toEqual([append(2, 2, [makeEntry(3, 2)], 2, { ...to2, term: 2 })])
   })
 
-  test('a refusal moves the probe by the hint of index and term', () => {
+  test('a rejection moves the probe back according to the hinted index and term', () => {
     const raft = makeLeader({ log: [1, 1, 3, 3], term: 3 })
     raft.step(appendReply('2', 4, { term: 4, rejected: true, hintIndex: 3, hintTerm: 2 }))
     const [message] = messagesOf(turn(raft), 'append')
@@ -154,14 +154,14 @@ describe('probing', () => {
     expect(message?.entries.map((entry) => entry.term)).toEqual([3, 3, 4])
   })
 
-  test('a lost probe is repeated after the answer to a heartbeat', () => {
+  test('a lost probe is resent after a heartbeat reply', () => {
     const raft = makeLeader()
     const before = append(0, 0, [makeNoop(1, 1)], 0, to2)
     raft.step(make('heartbeatReply', { readRound: 0 }))
     expect(turn(raft)).toEqual(batch({ messages: [before] }))
   })
 
-  test('a report of a dropped message ends the pipeline', () => {
+  test('a follower reported as unreachable goes from pipelining back to probing', () => {
     const raft = makeSettledLeader()
     raft.propose([makeProposal()])
     turn(raft)
@@ -173,7 +173,7 @@ describe('probing', () => {
 })
 
 describe('heartbeats', () => {
-  test('carry the clock, and a commit index that the follower is known to match', () => {
+  test("carry the cluster clock and a commit index capped at the follower's match index", () => {
     const raft = makeSettledLeader()
     raft.propose([makeProposal()])
     turn(raft)
@@ -186,20 +186,20 @@ describe('heartbeats', () => {
     )
   })
 
-  test('go out once in a turn, however many intervals have passed', () => {
+  test('are sent once per iteration, however many intervals have passed', () => {
     const raft = makeSettledLeader()
     ticks(raft, CONFIG.heartbeatTicks * 4)
     expect(turn(raft)).toEqual(batch({ messages: [heartbeat(1, to2), heartbeat(1, to3)] }))
   })
 
-  test('that are due serve a new round of reads as well', () => {
+  test('also carry a new read round if one starts when they are due', () => {
     const raft = makeSettledLeader({ learners: '4' })
     raft.read(9)
     ticks(raft, CONFIG.heartbeatTicks)
     expect(turn(raft).messages).toEqual(['2', '3', '4'].map((to) => heartbeat(1, { from: '1', to, readRound: 1 })))
   })
 
-  test('whose answer shows that something is missing are followed by an append without entries', () => {
+  test('are followed by an empty append when the replying follower is behind', () => {
     const raft = makeSettledLeader()
     raft.propose([makeProposal()])
     turn(raft)
@@ -223,7 +223,7 @@ describe('snapshots', () => {
   const snapshot = { index: 3, term: 1, stampMs: 0, membership: membership('123') }
   const offer = make('installSnapshot', { ...to2, snapshot })
 
-  test('are offered for the applied index, to one that was heard of lately', () => {
+  test('a snapshot at the applied index is sent only to a recently active follower', () => {
     const raft = makeCompacted()
     expect(raft.ready()).toBeUndefined()
     raft.step(make('heartbeatReply', { readRound: 0 }))
@@ -232,7 +232,7 @@ describe('snapshots', () => {
     expect(messagesOf(turn(raft), 'append').map((message) => message.to)).toEqual(['3'])
   })
 
-  test('that arrived are followed by what comes after them', () => {
+  test('replication resumes after the snapshot index once the follower acknowledges it', () => {
     const raft = makeCompacted()
     raft.step(make('heartbeatReply', { readRound: 0 }))
     raft.propose([makeProposal()])
@@ -242,7 +242,7 @@ describe('snapshots', () => {
     expect(messagesOf(turn(raft), 'append')).toEqual([append(3, 1, [makeEntry(4, 1)], 3, to2)])
   })
 
-  test('a follower that answers read rounds is not sent again what it has yet to answer', () => {
+  test('heartbeat replies for read rounds do not trigger a resend of unacknowledged entries', () => {
     const raft = makeLeader()
     ticks(raft, CONFIG.heartbeatTicks)
     turn(raft)
@@ -255,7 +255,7 @@ describe('snapshots', () => {
     expect(raft.status().progress[0]?.recentActive).toBe(true)
   })
 
-  test('that failed are offered again after a sign of life', () => {
+  test('a failed snapshot is retried after the next heartbeat reply', () => {
     const raft = makeCompacted()
     raft.step(make('heartbeatReply', { readRound: 0 }))
     turn(raft)
@@ -267,7 +267,7 @@ describe('snapshots', () => {
     expect(turn(raft).messages).toEqual([offer])
   })
 
-  test('that were delivered and not acknowledged are followed by a probe', () => {
+  test('a delivered but unacknowledged snapshot is followed by a probe', () => {
     const raft = makeCompacted()
     raft.step(make('heartbeatReply', { readRound: 0 }))
     turn(raft)
@@ -279,7 +279,7 @@ describe('snapshots', () => {
     expect(messagesOf(turn(raft), 'append')).toEqual([append(3, 1, [], 3, to2)])
   })
 
-  test('a report about a follower that is sent no snapshot changes nothing', () => {
+  test('a snapshot result is ignored for a follower with no snapshot in progress', () => {
     const raft = makeSettledLeader()
     raft.reportSnapshot(two, false)
     raft.reportSnapshot(memberId('9'), true)

@@ -1,4 +1,4 @@
-/** The script runner keeps what it does not understand, and finds what differs. */
+/** Tests that the script runner preserves text that it does not interpret, and detects changed output. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -50,8 +50,8 @@ function answer(commands: readonly string[]): string {
   return 'HTTP/1.1 200 OK\n\nbody'
 }
 
-describe('the format', () => {
-  test('commands and outputs are taken apart', () => {
+describe('script file format', () => {
+  test('parses a script into blocks of commands and output', () => {
     const { blocks, trailing } = parseScript(SCRIPT)
     expect(blocks.map(({ commands, output, line }) => ({ commands, output, line }))).toEqual([
       { commands: ['first', 'second with words'], output: 'out\nmore out', line: 3 },
@@ -61,7 +61,7 @@ describe('the format', () => {
     expect(trailing).toEqual(['', '# The end.'])
   })
 
-  test('what is taken apart and put together is the same', () => {
+  test('renders a parsed script back to the same text', () => {
     const { blocks, trailing } = parseScript(SCRIPT)
     expect(renderScript(blocks, trailing)).toBe(SCRIPT)
   })
@@ -70,18 +70,18 @@ describe('the format', () => {
     ['commands\n\nmore\n----\n', 'line 2: want "----" before a blank line'],
     ['# one\ncommands\n', 'line 2: want "----" after the commands'],
     ['commands\n----\n----\nout\n', 'line 1: want a doubled "----" after the output'],
-  ])('a broken file is refused: %#', (text, message) => {
+  ])('rejects a malformed script with the line number (case %#)', (text, message) => {
     expect(() => parseScript(text)).toThrow(message)
   })
 })
 
-describe('running', () => {
-  test('an unchanged output gives the same text', async () => {
+describe('runScript', () => {
+  test('returns identical expected and actual text when the output is unchanged', async () => {
     const { expected, actual } = await runScript(write(SCRIPT), answer)
     expect([expected, actual]).toEqual([SCRIPT, SCRIPT])
   })
 
-  test('a changed output gives another text, and the file stays', async () => {
+  test('returns different actual text when the output changes, without modifying the file', async () => {
     const path = write(SCRIPT)
     const { expected, actual } = await runScript(path, (commands) =>
       commands[0] === 'third' ? 'new' : answer(commands),
@@ -91,7 +91,7 @@ describe('running', () => {
     expect(readFileSync(path, 'utf8')).toBe(SCRIPT)
   })
 
-  test('with UPDATE_SCRIPTS=1 the file is rewritten', async () => {
+  test('rewrites the file when UPDATE_SCRIPTS=1 is set', async () => {
     vi.stubEnv('UPDATE_SCRIPTS', '1')
     const path = write(SCRIPT)
     const { expected, actual } = await runScript(path, () => 'new')
@@ -99,7 +99,7 @@ describe('running', () => {
     expect(readFileSync(path, 'utf8')).toBe(actual)
   })
 
-  test('what is thrown is an output', async () => {
+  test('records a thrown error as the output', async () => {
     const { actual } = await runScript(write('boom\n----\n'), () => {
       throw new Error('it broke')
     })

@@ -1,5 +1,5 @@
 /**
- * Runs the stories in `scripts/`: `UPDATE_SCRIPTS=1` rewrites their outputs, for a human to read the diff.
+ * Runs the scenarios in `scripts/`. `UPDATE_SCRIPTS=1` rewrites their expected output, so that the diff can be reviewed.
  */
 import { readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -9,7 +9,7 @@ import { Cluster } from './cluster.ts'
 
 const folder = fileURLToPath(new URL('scripts/', import.meta.url))
 
-describe('the stories in scripts/ go as they are written', () => {
+describe('each Raft scenario in scripts/ produces its expected output', () => {
   for (const file of readdirSync(folder).filter((name) => name.endsWith('.txt'))) {
     test(file, async () => {
       const cluster = new Cluster()

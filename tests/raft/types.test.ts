@@ -1,4 +1,4 @@
-/** Ids, counts and settings are checked where they enter. */
+/** Tests the validation of member ids, counters and Raft settings. */
 import { describe, expect, test } from 'vitest'
 import type { RaftConfig } from '../../src/raft/config.ts'
 import { checkRaftConfig } from '../../src/raft/config.ts'
@@ -6,11 +6,11 @@ import { assertCount, compareMemberIds, memberId } from '../../src/raft/types.ts
 import { CONFIG } from './builders.ts'
 
 describe('member ids', () => {
-  test.each(['1', 'f', '8e9e05c52164694d', 'ffffffffffffffff'])('%s is one', (text) => {
+  test.each(['1', 'f', '8e9e05c52164694d', 'ffffffffffffffff'])('"%s" is a valid member id', (text) => {
     expect(memberId(text)).toBe(text)
   })
 
-  test.each(['', '0', '01', 'F', 'g', '1 ', '10000000000000000'])('"%s" is none', (text) => {
+  test.each(['', '0', '01', 'F', 'g', '1 ', '10000000000000000'])('"%s" is rejected as a member id', (text) => {
     expect(() => memberId(text)).toThrow(TypeError)
   })
 
@@ -20,13 +20,13 @@ describe('member ids', () => {
   })
 })
 
-test.each([-1, 0.5, Number.NaN, 2 ** 53])('%d is no index, term or stamp', (value) => {
+test.each([-1, 0.5, Number.NaN, 2 ** 53])('%d is rejected as an index, term or timestamp', (value) => {
   expect(() => assertCount(value)).toThrow('safe integer')
   expect(() => assertCount(0)).not.toThrow()
 })
 
-describe('settings', () => {
-  test('of the tests and their like are accepted', () => {
+describe('checkRaftConfig', () => {
+  test('accepts the default test configuration', () => {
     expect(() => checkRaftConfig(CONFIG)).not.toThrow()
   })
 
@@ -43,7 +43,7 @@ describe('settings', () => {
     { inflightCountMax: 0 },
     { appliedCountMax: 0 },
     { readsMax: 0 },
-  ])('%o are refused', (settings) => {
+  ])('rejects the invalid setting %o', (settings) => {
     expect(() => checkRaftConfig({ ...CONFIG, ...settings })).toThrow()
   })
 })

@@ -1,8 +1,9 @@
 /**
- * No schedule of faults breaks what the Raft paper promises in figure 3, and when they end the cluster goes on.
+ * Tests that no fault schedule violates the safety properties in figure 3 of the Raft paper, and that the cluster makes progress once the
+ * faults stop.
  *
- * `TEST_SEED` and `RAFT_RUNS` in the environment choose another stretch of schedules; a failure prints the seed and the
- * shortest schedule that fast-check found.
+ * The environment variables `TEST_SEED` and `RAFT_RUNS` select different schedules. A failure prints the seed and the shortest schedule
+ * that fast-check found.
  */
 
 import fc from 'fast-check'
@@ -61,9 +62,9 @@ function check(voters: string, spares: string, services: Odds): void {
 /** For long stretches, and for machines that do much else. */
 const TIMEOUT_MS = 60_000 + numRuns * 100
 
-describe(`no schedule of faults breaks safety, and calm brings progress (seed ${seed})`, () => {
+describe(`Raft under random fault schedules (seed ${seed})`, () => {
   test(
-    'three members',
+    'stays safe and recovers with three members',
     () => {
       check('123', '', {})
     },
@@ -71,7 +72,7 @@ describe(`no schedule of faults breaks safety, and calm brings progress (seed ${
   )
 
   test(
-    'five members with reads, hand-overs and compaction',
+    'stays safe and recovers with five members, reads, leadership transfers and compaction',
     () => {
       check('12345', '', { read: 20, transfer: 4, compact: 10, clock: 20 })
     },
@@ -79,7 +80,7 @@ describe(`no schedule of faults breaks safety, and calm brings progress (seed ${
   )
 
   test(
-    'members that come and go',
+    'stays safe and recovers while members are added and removed',
     () => {
       check('123', '456', { read: 20, transfer: 4, compact: 10, clock: 20, change: 40 })
     },
@@ -87,7 +88,7 @@ describe(`no schedule of faults breaks safety, and calm brings progress (seed ${
   )
 
   test(
-    'the schedules are not idle: most of them commit entries under faults',
+    'most generated schedules commit entries despite the faults',
     () => {
       // This checks the generator, not Raft. With a fresh seed, so small a sample would sometimes fail by chance.
       const drawn = fc.sample(schedules({}), { seed: 1, numRuns: 30 })

@@ -1,9 +1,9 @@
 /**
- * A small cluster under faults: messages are dropped, doubled and reordered, members are cut off, crash, and lose what was
- * not written.
+ * A small Raft cluster with fault injection. Messages are dropped, duplicated and reordered. Members are partitioned, crash, and lose
+ * unwritten state.
  *
- * Owns: the faults, and what must hold after each step (Raft paper, figure 3). Leaves to others: the schedule of steps. The
- * checks throw; the simulator of whole replicas (`tests/sim/`) is another thing.
+ * This file defines the faults and the invariants that must hold after each step (Raft paper, figure 3). A failed check throws. The caller
+ * supplies the schedule of steps. The simulator of whole replicas is separate, in `tests/sim/`.
  */
 import type { Message } from '../../src/raft/message.ts'
 import type { Ready } from '../../src/raft/ready.ts'

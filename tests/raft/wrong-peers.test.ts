@@ -1,8 +1,8 @@
 /**
- * No message ends a healthy member, whatever the peer has lost or got wrong.
+ * Tests that no message crashes a healthy member, even if the sender has lost data or is faulty.
  *
- * Messages here have passed the checks of `peer/codec.ts`, and no others: their fields fit each other, and nothing else.
- * `TEST_SEED` and `RAFT_RUNS` in the environment choose other runs.
+ * The generated messages satisfy only the checks of `peer/codec.ts`: their fields are consistent with each other, but otherwise arbitrary.
+ * The environment variables `TEST_SEED` and `RAFT_RUNS` select different runs.
  */
 
 import fc from 'fast-check'

@@ -1,4 +1,4 @@
-/** Entries, waiters, batches and a lone replica, for the tests of this folder. */
+/** Builds entries, waiters, batches and a standalone replica for the tests in this folder. */
 
 import { crc32 } from 'node:zlib'
 import type { Log } from '../../src/platform/logger.ts'

@@ -1,4 +1,4 @@
-/** A lone replica with its driver, on the true storage over files in memory. The test may hold or fail the syncs. */
+/** A single replica with its driver, using the real storage layer on in-memory files. A test can block syncs or make them fail. */
 import assert from 'node:assert'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'

@@ -1,4 +1,4 @@
-/** The loop around a replica, on a disk that can break. */
+/** Tests the loop that drives a replica, on a disk that can fail. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { InstallSnapshot } from '../../src/raft/message.ts'
@@ -11,7 +11,7 @@ import { setCommand } from './builders.ts'
 import { startDriven, until } from './driven.ts'
 
 describe('the driver', () => {
-  test('tells followers of a commit 2 ms after the latest one, however often it is reminded', async () => {
+  test('notifies followers 2 ms after the latest commit, and repeated calls do not delay that', async () => {
     const { driver, replica } = await startDriven()
     const told = vi.spyOn(replica, 'tellCommit')
     vi.useFakeTimers({ toFake: ['setTimeout'] })
@@ -24,7 +24,7 @@ describe('the driver', () => {
     expect(counts).toEqual([0, 0, 0, 1, 1, 2])
   })
 
-  test('answers writes, also those that are asked from inside an answer', async () => {
+  test("completes writes, including one submitted from another write's callback", async () => {
     const { replica, write } = await startDriven()
     expect(await write('/a')).toMatchObject({ ok: true })
     const second = await new Promise<ReplicaWriteResult>((resolve) => {
@@ -33,7 +33,7 @@ describe('the driver', () => {
     expect(second).toMatchObject({ ok: true, event: { node: { key: '/c' } } })
   })
 
-  test('everything that comes while the disk is busy shares the next write', async () => {
+  test('batches all writes that arrive while the disk is busy into the next disk write', async () => {
     const { log, replica, write } = await startDriven()
     await write('/a')
     log.hold()
@@ -46,7 +46,7 @@ describe('the driver', () => {
     expect(replica.status().lastIndex).toBe(before + 5)
   })
 
-  test('acknowledges nothing that a failing disk refused, and says once that it is over', async () => {
+  test('reports a fatal error and does not acknowledge a write when the disk fails', async () => {
     const { log, failed, write } = await startDriven()
     await write('/a')
     log.fail('no space left')
@@ -58,7 +58,7 @@ describe('the driver', () => {
     expect(isAnswered).toBe(false)
   })
 
-  test('ends on a broken invariant as on a failing disk', async () => {
+  test('reports a failed assertion as a fatal error', async () => {
     const { replica, failed } = await startDriven()
     replica.poll = () => {
       throw new Error('an assertion failed')
@@ -67,7 +67,7 @@ describe('the driver', () => {
     expect((await failed).message).toBe('an assertion failed')
   })
 
-  test('puts everything on disk before it stops', async () => {
+  test('persists all applied state before it stops', async () => {
     const { driver, restart, replica, write } = await startDriven()
     await write('/kept')
     await driver.stop()
@@ -76,7 +76,7 @@ describe('the driver', () => {
     expect(store.digest()).toBe(replica.store.digest())
   })
 
-  test('a snapshot to send holds all that was applied when it was asked for', async () => {
+  test('opens a snapshot that contains everything applied at the time of the request', async () => {
     const { driver, replica, write } = await startDriven()
     await write('/a')
     const { offer, chunks } = await opened(driver, replica)
@@ -87,7 +87,7 @@ describe('the driver', () => {
     expect((await received(chunks)).digest()).toBe(replica.store.digest())
   })
 
-  test('of a snapshot that the core does not take, no checkpoint is left', async () => {
+  test('deletes the staged checkpoint of a snapshot that Raft rejects', async () => {
     const { driver, files, replica, write } = await startDriven()
     await write('/a')
     const { offer, chunks } = await opened(driver, replica)
@@ -99,7 +99,7 @@ describe('the driver', () => {
       .toEqual([...before, 'history/00000001.events'])
   })
 
-  test('nobody speaks of what was applied in a later term than that of the offer', async () => {
+  test("does not open a snapshot whose state was applied in a later term than the request's", async () => {
     const { driver, replica, write } = await startDriven()
     await write('/a')
     expect(await driver.openSnapshot({ ...offerOf(replica), term: replica.term - 1 })).toBeUndefined()
@@ -121,7 +121,7 @@ async function opened(driver: Driver, replica: Replica): Promise<OpenedSnapshot>
 describe('checkpoints', () => {
   const SMALL = { checkpoint: { entries: 5, bytes: 1e9 }, log: { entriesMax: 1, bytesMax: 1e9 }, requestsMax: 100 }
 
-  test('are written beside the turns, which wait only when the next one is overdue', async () => {
+  test('are written in the background, and block writes only when the next checkpoint is overdue', async () => {
     const { checkpoints, replica, write, restart } = await startDriven(SMALL)
     checkpoints.hold()
     let answered = 0
@@ -140,7 +140,7 @@ describe('checkpoints', () => {
     expect((await restart()).raft.logStart.index).toBeGreaterThan(25)
   })
 
-  test('that the disk refuses end the process', async () => {
+  test('cause a fatal error when the disk write fails', async () => {
     const { checkpoints, failed, write, driver } = await startDriven(SMALL)
     checkpoints.fail('no space left')
     for (let at = 0; at < 5; at++) void write(`/k/${at}`)
@@ -148,7 +148,7 @@ describe('checkpoints', () => {
     await driver.stop()
   })
 
-  test('a repair writes the state anew from memory, and drops the log that it covers', async () => {
+  test('are rewritten from memory by a repair, which also drops the log that they cover', async () => {
     const { driver, files, replica, write, restart } = await startDriven()
     for (let at = 0; at < 15; at++) await write(`/k/${at}`)
     for (const rows of files.tables.values()) rows.clear()
@@ -162,7 +162,7 @@ describe('checkpoints', () => {
     ])
   })
 
-  test('damage in one reaches no snapshot', async () => {
+  test('do not affect outgoing snapshots when they are corrupt', async () => {
     const { driver, files, replica, write } = await startDriven(SMALL)
     for (let at = 0; at < 15; at++) await write(`/k/${at}`)
     for (const rows of files.tables.values()) rows.clear()

@@ -1,11 +1,11 @@
-/** By which clock a leader finds that a key is due. */
+/** Tests which clock the leader uses to decide that a key has expired. */
 import { expect, test } from 'vitest'
 import { makeReplica, turns } from './builders.ts'
 
 test.each([
   ['ahead by years', 2_000_000_000_000],
   ['at its beginning', 0],
-])('a key expires when its time has passed for the cluster, though the wall clock is %s', (_, wallMs) => {
+])('a key expires by the cluster clock, even when the wall clock is %s', (_, wallMs) => {
   let nowMs = 0
   const clock = { monotonicMs: () => nowMs, wallMs: () => wallMs }
   const { replica } = makeReplica(['a'], { clock })
@@ -39,13 +39,13 @@ function withKey(ttlMs, pace) {
   return { store: replica.store, pass }
 }
 
-test('a quiet cluster saves its clock every 5 s, but only while a key has a TTL', () => {
+test('an idle cluster persists its clock every 5 s, but only while a key has a TTL', () => {
   const { store, pass } = withKey(600_000, 1)
   expect([pass(62_000), store.clockMs]).toEqual([12, 60_000])
   expect(withKey(undefined, 1).pass(62_000)).toBe(0)
 })
 
-test('TTLs run at the pace of the leader', () => {
+test("TTLs count down at the rate of the leader's clock", () => {
   const { store, pass } = withKey(1000, 1 / 4)
   pass(3_500)
   expect(store.tree.find('/k')).toBeDefined()

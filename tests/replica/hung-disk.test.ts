@@ -1,11 +1,11 @@
-/** A disk that does not answer: who waits is told when the time is up, and a leader leads no longer. */
+/** Tests a hung disk: pending requests time out, and the leader steps down. */
 
 import { expect, test } from 'vitest'
 import type { Replica } from '../../src/replica/replica.ts'
 import { makeReplica, setCommand, turns } from './builders.ts'
 import { startDriven } from './driven.ts'
 
-test('a request is answered when its time is up, also while the disk hangs', async () => {
+test('requests time out even while the disk is hung', async () => {
   const clock = { monotonicMs: () => performance.now(), wallMs: () => Date.now() }
   const { replica, log, write } = await startDriven({ requestMsMax: 300 }, { clock })
   await expect.poll(() => write('/a')).toMatchObject({ ok: true })
@@ -32,7 +32,7 @@ function tickAfter(replica: Replica, pass: (ms: number) => void, ms: number): vo
   replica.tick()
 }
 
-test('a leader whose disk does not answer for an election timeout leads no longer', () => {
+test('a leader steps down when its disk hangs for an election timeout', () => {
   const { replica, pass, sent } = hanging()
   tickAfter(replica, pass, 1000)
   expect(replica.roleView).toMatchObject({ role: 'leader' })
@@ -42,7 +42,7 @@ test('a leader whose disk does not answer for an election timeout leads no longe
   expect(sent).toEqual([])
 })
 
-test('it goes on where it was when the disk answers, and takes nothing back', () => {
+test('the member leads again when the disk recovers, and applies only the write already in its log', () => {
   const { replica, pass, heard } = hanging()
   const { term } = replica
   replica.write(setCommand('/late'), (answer) => heard.push(answer))

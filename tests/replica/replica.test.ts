@@ -1,4 +1,4 @@
-/** One replica, turn by turn, without a cluster around it. */
+/** Tests one replica, iteration by iteration, without a surrounding cluster. */
 import { describe, expect, test } from 'vitest'
 import type { ReplicaWriteResult } from '../../src/replica/requests/waiters.ts'
 import { makeReplica, makeSettings, setCommand, turns } from './builders.ts'
@@ -8,8 +8,8 @@ function lone(settings = makeSettings()) {
   return made
 }
 
-describe('a lone member', () => {
-  test('leads without waiting, and answers a write before its own rows are written', () => {
+describe('a replica in a single-member cluster', () => {
+  test('leads immediately, and acknowledges a write once the log is synced, without a second sync', () => {
     const { replica } = makeReplica()
     turns(replica)
     expect(replica.roleView.role).toBe('leader')
@@ -25,7 +25,7 @@ describe('a lone member', () => {
     replica.written()
   })
 
-  test('that was away for longer than an election timeout leads in a new term, and its clock did not move', () => {
+  test('leads in a new term, with its clock unchanged, after a pause longer than an election timeout', () => {
     const { replica, pass } = makeReplica()
     turns(replica)
     const { clockMs, term } = replica.status()
@@ -35,7 +35,7 @@ describe('a lone member', () => {
     expect(replica.status().clockMs).toBe(clockMs)
   })
 
-  test('refuses past its limit, and once it stops', () => {
+  test('rejects requests beyond the in-flight limit and after it has stopped', () => {
     const { replica } = lone()
     const heard: ReplicaWriteResult[] = []
     for (let i = 0; i < 11; i++) replica.write(setCommand('/a'), (answer) => heard.push(answer))
@@ -48,7 +48,7 @@ describe('a lone member', () => {
     expect(heard.slice(1)).toEqual(Array.from({ length: 12 }, () => ({ ok: false, condition: 'MUSTER_STOPPED' })))
   })
 
-  test('sweeps up all that a removed directory held before it comes to rest, though nobody asks for anything', () => {
+  test('finishes cleaning up a removed directory before it goes idle, without further requests', () => {
     const [id] = makeReplica().voters
     const { replica } = makeReplica(['a'], { settings: makeSettings(id, { requestsMax: 20_000 }) })
     turns(replica)
@@ -59,7 +59,7 @@ describe('a lone member', () => {
     expect([replica.store.storeIndex > 12_000, replica.store.sweeping]).toEqual([true, false])
   })
 
-  test('syncs a turn when it is asked to, and says so when that is on disk', () => {
+  test('syncs on a flush request and calls back once the write is on disk', () => {
     const { replica } = makeReplica()
     turns(replica)
     let isFlushed = false
@@ -72,7 +72,7 @@ describe('a lone member', () => {
     expect(isFlushed).toBe(true)
   })
 
-  test('takes one turn at a time', () => {
+  test('runs only one iteration at a time', () => {
     const { replica } = makeReplica()
     expect(replica.poll()).toBeDefined()
     expect(() => replica.poll()).toThrow(/one turn at a time/)
@@ -81,8 +81,8 @@ describe('a lone member', () => {
   })
 })
 
-describe('one of three', () => {
-  test('sends nothing that it promises before its rows are written', () => {
+describe('a replica in a three-member cluster', () => {
+  test('does not send its vote before the disk write completes', () => {
     const { replica, sent, voters } = makeReplica(['a', 'b', 'c'])
     const [from] = voters.filter((id) => id !== replica.id)
     if (from === undefined) return
@@ -94,7 +94,7 @@ describe('one of three', () => {
     expect(sent).toMatchObject([{ kind: 'voteReply', to: from, granted: true, term: 3 }])
   })
 
-  test('keeps a write until there is a leader, or says that there was none', () => {
+  test('queues a write while there is no leader, and fails it with MUSTER_NO_LEADER on timeout', () => {
     const { replica, pass } = makeReplica(['a', 'b', 'c'])
     const heard: ReplicaWriteResult[] = []
     replica.write(setCommand('/a'), (answer) => heard.push(answer))
@@ -109,7 +109,7 @@ describe('one of three', () => {
     expect(heard).toEqual([{ ok: false, condition: 'MUSTER_NO_LEADER' }])
   })
 
-  test('drops what does not fit its inbox', () => {
+  test('drops messages when its inbox is full', () => {
     const { replica, voters } = makeReplica(['a', 'b', 'c'])
     const [from] = voters.filter((id) => id !== replica.id)
     if (from === undefined) return
@@ -117,7 +117,7 @@ describe('one of three', () => {
     expect(replica.stats.messagesDropped).toBe(2)
   })
 
-  test('tells whoever offered a snapshot at once when it stops or another waits', () => {
+  test('rejects a staged snapshot immediately after it has stopped', () => {
     const { replica } = makeReplica(['a', 'b', 'c'])
     replica.stop()
     const heard: boolean[] = []

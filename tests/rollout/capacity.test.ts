@@ -1,4 +1,4 @@
-/** A rollout leaves enough copies in traffic. */
+/** Tests that a rollout keeps enough participants serving traffic. */
 import { expect, test } from 'vitest'
 import { coordinatorStep } from '../../src/rollout/decide.ts'
 import { statusOf } from '../../src/rollout/status.ts'
@@ -10,7 +10,7 @@ function laneOf(copies, minHealthy) {
     return [`${at}`, { name: `${at}`, runs: /n/i.test(letter) ? 'new' : 'old', traffic }]
   })
   const state = { round: 1, good: { id: 'old' }, target: { id: 'new' } }
-  return { directory: '/_rollouts/web/1', state, stateIndex: 1, reports: new Map(reports), turns: new Map() }
+  return { directory: '/_rollouts/web/1', state, stateIndex: 1, reports: new Map(reports), slots: new Map() }
 }
 
 test.each([
@@ -25,9 +25,12 @@ test.each([
   ['NoOOOO', 0.5, '123', /^$/],
   ['nEE', 0.5, '1', /^$/],
   ['E', 0.5, '0', /^$/],
-])('of %s with --min-healthy %d and --share 100%%, "%s" get a turn', (copies, minHealthy, turns, warning) => {
-  const lane = laneOf(copies, minHealthy)
-  const offers = coordinatorStep(lane, 1)?.changes.slice(1) ?? []
-  expect(offers.map(({ key }) => key.at(-1)).join('')).toBe(turns)
-  expect(statusOf(lane).warning ?? '').toMatch(warning)
-})
+])(
+  'participants %s (n new, o old, capital serving), --min-healthy %d, --share 100%%: "%s" are updated',
+  (copies, minHealthy, turns, warning) => {
+    const lane = laneOf(copies, minHealthy)
+    const offers = coordinatorStep(lane, 1)?.changes.slice(1) ?? []
+    expect(offers.map(({ key }) => key.at(-1)).join('')).toBe(turns)
+    expect(statusOf(lane).warning ?? '').toMatch(warning)
+  },
+)

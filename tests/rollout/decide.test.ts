@@ -1,6 +1,6 @@
 /**
- * The decisions of a rollout under a seeded schedule. Every copy may lead at any time, all see the store late, transactions arrive late or
- * lose their answers, and copies come, die and are taken for dead.
+ * Tests rollout decisions under a seeded schedule. Any participant may act as coordinator at any time, and all have a stale view of the
+ * store. Transactions arrive late or lose their responses, and participants join, die or are presumed dead.
  */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -152,7 +152,7 @@ const event = fc.tuple(
   fc.nat(4).map((n) => n === 4),
 )
 
-test('a bad version reaches one copy, and whatever has happened, the next good one reaches all', () => {
+test('a bad version reaches only one participant, and the next good one reaches all after any faults', () => {
   let rounds = 0
   const property = fc.property(
     fc.integer({ min: 1, max: COPIES_MAX }),
@@ -182,7 +182,7 @@ test('a bad version reaches one copy, and whatever has happened, the next good o
   expect(rounds).toBeGreaterThan(cases(150))
 })
 
-test('a turn that was taken late is not withdrawn by a lead that saw the copy gone', () => {
+test('an update slot that was taken late is not revoked by a coordinator that saw its holder as gone', () => {
   const world = new World()
   for (let at = 0; at < 3; at += 1) world.join()
   world.settle()

@@ -1,4 +1,4 @@
-/** When a refused version gets another chance. */
+/** Tests when a refused version is retried. */
 import { expect, test } from 'vitest'
 import { coordinatorStep } from '../../src/rollout/decide.ts'
 
@@ -22,7 +22,7 @@ test.each([
   ['xs', false],
   ['sss', false],
   ['xxxH', false],
-])('copies %s (healthy, starting, x for sick) try it again: %s', (copies, isTried) => {
+])('with participants %s (H healthy, s starting, x unhealthy), a refused version is retried: %s', (copies, isTried) => {
   const decision = stepOf(copies, { failure: FAILURE })
   expect(decision && JSON.parse(decision.changes[0].value).round).toBe(isTried ? 2 : undefined)
 })
@@ -31,6 +31,9 @@ test.each([
   ['xsx', undefined, '0'],
   ['xsx', true, '1'],
   ['xax', true, '2'],
-])('of %s, after a turn for a dead copy (%s), copy %s is next', (copies, hasMissed, next) => {
-  expect(stepOf(copies, { earlier: FAILURE, hasMissed }).changes[1].key.at(-1)).toBe(next)
-})
+])(
+  'with participants %s (x unhealthy, s starting, a abstaining) and hasMissed %s, number %s is updated next',
+  (copies, hasMissed, next) => {
+    expect(stepOf(copies, { earlier: FAILURE, hasMissed }).changes[1].key.at(-1)).toBe(next)
+  },
+)

@@ -1,4 +1,4 @@
-/** Time that is skipped has passed only when every member has seen it, and holds nothing more that is due. */
+/** Tests `SkippedTime`. Advancing the clock completes only when every member has seen the new time and has no due work left. */
 import { expect, test } from 'vitest'
 import type { RoleView } from '../../src/raft/ready.ts'
 import { SkippedTime } from '../../src/server/skipped-time.ts'
@@ -34,7 +34,7 @@ class Turning {
   }
 }
 
-test('what is due is waited for, however many turns that takes, and time is skipped once', async () => {
+test('advance() waits until all due expirations are processed, and moves the clock only once', async () => {
   const shared = new SkippedTime()
   const leader = new Turning(shared, 'leader')
   leader.dueTurns = 20
@@ -43,7 +43,7 @@ test('what is due is waited for, however many turns that takes, and time is skip
   expect(leader.replica.clockNowMs()).toBe(1_000)
 })
 
-test('a follower skips nothing itself, and is waited for', async () => {
+test('a follower does not advance its own clock, and advance() waits until it receives the new time', async () => {
   const shared = new SkippedTime()
   const leader = new Turning(shared, 'leader')
   const follower = new Turning(shared, 'follower')
@@ -57,7 +57,7 @@ test('a follower skips nothing itself, and is waited for', async () => {
   await passing
 })
 
-test('a signal ends the waiting where nobody leads', async () => {
+test('an abort signal cancels advance() when there is no leader', async () => {
   const shared = new SkippedTime()
   const follower = new Turning(shared, 'follower')
   const over = new AbortController()

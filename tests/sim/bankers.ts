@@ -1,8 +1,8 @@
 /**
- * Simulated clients that move amounts between accounts, each time in one transaction.
+ * Simulated clients that transfer amounts between accounts, with one transaction per transfer.
  *
- * Owns: what they ask for. They read what any member shows, however old, so only their conditions keep the sum. An empty account is deleted,
- * and some transfers end with a change that cannot be made. Leaves to `checkers/transfers.ts` that the sum stays.
+ * They read possibly stale balances from any member, so only their transaction conditions preserve the total. An empty account is deleted,
+ * and some transfers end with a change that must fail. `checkers/transfers.ts` checks that the total stays the same.
  */
 import type { KeyCondition, TransactionChange, TransactionCommand } from '../../src/store/commands/command.ts'
 import { FeatureLevel } from '../../src/store/commands/feature-level.ts'

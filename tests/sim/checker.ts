@@ -1,8 +1,8 @@
 /**
- * What a checker may watch.
+ * The interface of a checker.
  *
- * Owns: the moments of a run as checkers see them, and the shape of a client's request. Checkers throw `wrong(…)`
- * (failure.ts) and change nothing.
+ * Defines the events of a run that checkers can observe, and the shape of a client request. Checkers throw a failure (see failure.ts) and
+ * change no state.
  */
 import type { Message } from '../../src/raft/message.ts'
 import type { RaftStatus } from '../../src/raft/raft.ts'

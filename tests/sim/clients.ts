@@ -1,8 +1,8 @@
 /**
- * Simulated clients: each asks one thing at a time, of one member or another, and notes what it heard.
+ * Simulated clients. Each sends one request at a time to any member, and records the response.
  *
- * Owns: what is asked. Every value is written once, so that whoever reads one knows which write it came from. Leaves to
- * others: whether the answers are right (checkers/).
+ * Every value is written only once, so a value that is read identifies the write that produced it. The checkers in checkers/ verify the
+ * responses.
  */
 import type { Command, Ttl } from '../../src/store/commands/command.ts'
 import type { Write } from './checker.ts'

@@ -1,8 +1,7 @@
 /**
  * The clocks of one simulated member.
  *
- * Owns: a monotonic clock that runs a little too fast or too slow and starts anew with each process, and a wall clock that
- * may be set to anything at any time.
+ * The monotonic clock runs slightly fast or slow, and restarts with each process. The wall clock can be set to any value at any time.
  */
 import type { Clock } from '../../src/replica/ports.ts'
 import type { Timeline } from './timeline.ts'

@@ -1,8 +1,8 @@
 /**
- * The disk of one simulated member: syncs take time, a crash tears what was under way, and some disks are worse than that.
+ * The disk of one simulated member. Syncs take time, and a crash tears the writes in progress.
  *
- * Owns: when a sync ends; a disk that hangs, refuses, or changes what it holds. The true storage runs on it (`disk/storage.ts`), over files
- * in memory that keep the least that their port promises.
+ * Decides when a sync completes. The disk can also hang, reject writes or corrupt data. The real storage (`disk/storage.ts`) runs on it,
+ * over in-memory files that provide only the minimum guarantees of their interface.
  */
 import { basename } from 'node:path'
 import type { Storage } from '../../src/disk/storage.ts'

@@ -1,7 +1,7 @@
 /**
- * The three ways in which a run fails, never confused.
+ * The three distinct ways in which a run can fail.
  *
- * Owns: the class that says which, and the report, whose first line replays the run.
+ * Defines the error class that identifies the kind of failure, and the report, whose first line is the command that replays the run.
  */
 
 /**

@@ -1,8 +1,8 @@
 /**
- * The hand that does the faults of a plan.
+ * Injects the faults of a plan.
  *
- * Owns: when they come, and that they end: disks keep what they synced, and at last a majority is well again. Leaves to `plan.ts` which
- * there are, and how many.
+ * Decides when faults start, and ensures that they end: disks keep their synced data, and a majority is eventually healthy again. `plan.ts`
+ * decides which faults occur and how often.
  */
 import type { SimMember } from './member.ts'
 import { CALM_NETWORK } from './network.ts'

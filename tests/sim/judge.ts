@@ -1,7 +1,7 @@
 /**
- * All checkers of a run, told of everything in one place.
+ * Forwards every event of a run to all checkers.
  *
- * Owns: which checkers there are, and the observation of a member's store. Decides nothing itself.
+ * Holds the list of checkers, and observes each member's store. Performs no checks itself.
  */
 import type { Message } from '../../src/raft/message.ts'
 import type { RaftStatus } from '../../src/raft/raft.ts'

@@ -1,7 +1,8 @@
 /**
- * The end of some runs: a member falls far behind, and comes back to a cluster at rest.
+ * The final phase of some runs: a member falls far behind, and then rejoins an idle cluster.
  *
- * Owns: two such stories and their bounds. While faults and writes keep coming, the next one wakes whoever was forgotten; here none comes.
+ * Contains two such scenarios and their time limits. In a busy cluster, the next fault or write would wake a member that was overlooked. In
+ * these scenarios none follows.
  */
 import { addedMemberId } from '../../src/replica/start/bootstrap.ts'
 import { ChangesChecker } from './checkers/changes.ts'

@@ -1,7 +1,7 @@
 /**
- * An administrator who issues and revokes logins, and clients who go on using them at any member.
+ * A simulated administrator who issues and revokes logins, and clients that keep using those logins at any member.
  *
- * Requests pass the real guard and the real permits of `src/http/access/`. `checkers/revocations.ts` has the rule.
+ * Requests go through the real authentication and permission checks of `src/http/access/`. `checkers/revocations.ts` checks the invariant.
  */
 import type { Socket } from 'node:net'
 import { putRole, putToken, putUser } from '../../src/auth/records.ts'

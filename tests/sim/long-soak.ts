@@ -1,7 +1,7 @@
 /**
- * `npm run seeds -- FROM TO`: many seeds on one core, and a report of what happened in them. Give each core a range of its own.
+ * `npm run seeds -- FROM TO`: runs many seeds on one core, and prints a summary of them. Give each core its own range.
  *
- * Owns: the sums. It goes on after a seed that fails, and after Ctrl-C it reports how far it came.
+ * It continues after a failed seed, and on Ctrl-C it reports how far it got.
  */
 import { runSeed } from './soak.ts'
 

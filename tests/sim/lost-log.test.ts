@@ -1,4 +1,7 @@
-/** A disk loses the latest writes of its member, which starts as if nothing were wrong: the others do not lose them with it. */
+/**
+ * Tests a disk that silently loses its member's latest writes. The member starts normally, and the other members must not lose those writes
+ * too.
+ */
 
 import { expect, test } from 'vitest'
 import { MemoryFiles } from '../support/memory-files.ts'
@@ -7,7 +10,7 @@ import type { SimMember } from './member.ts'
 import { CALM_NETWORK } from './network.ts'
 import { calmWorld, end, fill, mustAgree, readQuorum, roles } from './scenario.ts'
 
-test('writes that one intact member still has survive a disk that lost them and a member that was down', async () => {
+test("writes held by one intact member survive when a second member's disk lost them and the third was down", async () => {
   for (let seed = 1; seed <= cases(20); seed++) {
     const world = await calmWorld(seed)
     const { leader, followers } = roles(world)

@@ -1,8 +1,8 @@
 /**
- * One simulated member: a true replica and its true driver, on a disk, clocks and an event loop of the simulator.
+ * One simulated member: the real replica and driver, on a simulated disk, clocks and event loop.
  *
- * Owns: start from the disk, crash, pause, the scrub, and what checkers see of a turn. Leaves to others: the network, clients, which fault comes
- * when.
+ * Handles starting from disk, crashes, pauses, the scrub, and the view that checkers get of each replica iteration. Other files handle the
+ * network, the clients and the fault schedule.
  */
 
 import type { Storage } from '../../src/disk/storage.ts'

@@ -1,9 +1,9 @@
 /**
  * The network between simulated members.
  *
- * Owns: which directed links are cut, and what becomes of a message on its way: delayed, lost, sent twice, overtaken. Keeps
- * the promises of `Transport` (replica/ports.ts): nothing blocks, what is dropped may be told, and a `propose` message never
- * comes twice, because a stream does not repeat itself and proposals carry no number that would tell.
+ * Tracks which directed links are cut, and delays, drops, duplicates or reorders messages. It keeps the guarantees of `Transport`
+ * (replica/ports.ts): no call blocks, a dropped message may be reported, and a `propose` message is never duplicated. A real stream does
+ * not repeat messages, and proposals have no sequence number to detect a duplicate.
  */
 import type { Message, Propose } from '../../src/raft/message.ts'
 import type { MemberId } from '../../src/raft/types.ts'

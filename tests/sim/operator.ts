@@ -1,9 +1,9 @@
 /**
- * The hand that adds, moves, removes and replaces members of a simulated cluster.
+ * A simulated operator who adds, moves, removes and replaces members.
  *
- * Owns: a few changes at a time (it is the cluster's to make them one after the other), a process for each member that was added, and that
- * one that was removed hears of it. Leaves to others: when (faults.ts), what is true of the answers (checkers/changes.ts). An operator
- * who hears nothing looks at the list before going on, as a true one would.
+ * It requests a few changes at a time, and the cluster must serialize them. It starts a process for each added member, and ensures that a
+ * removed member is notified. If a request gets no response, it checks the member list before continuing, as a real operator would.
+ * faults.ts decides when changes happen, and checkers/changes.ts verifies the responses.
  */
 import type { MemberId } from '../../src/raft/types.ts'
 import type { MemberRequest } from '../../src/replica/membership/member-entry.ts'

@@ -1,4 +1,4 @@
-/** A leader goes on while its own disk writes, and still answers nothing before a majority's disks have it. */
+/** Tests that a leader keeps working while its own disk write is pending, but acknowledges a write only once it is on a majority of disks. */
 import { expect, test } from 'vitest'
 import { calmWorld, end, mustAgree, readQuorum, roles, setCommand, write } from './scenario.ts'
 import { ELECTION_MS } from './settings.ts'

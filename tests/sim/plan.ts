@@ -1,8 +1,8 @@
 /**
- * How bad a run is.
+ * The fault plan, which sets how severe a run is.
  *
- * Owns: the odds of each fault, drawn first for every seed, so that runs differ in kind and not only in order. Every fault is one that
- * a cluster is meant to survive. Leaves to `faults.ts` doing them.
+ * The probability of each fault is drawn first for every seed, so that runs differ in the kinds of faults and not only in their order. A
+ * cluster is designed to survive every one of these faults. `faults.ts` injects them.
  */
 import type { ClientOdds } from './clients.ts'
 import type { NetworkOdds } from './network.ts'

@@ -1,8 +1,8 @@
 /**
- * What a power cut would leave of a member's votes and log, at any moment and without one.
+ * A decoded view of the votes and log records that are durable on a member's disk, which is the state that a power cut would leave.
  *
- * Owns: a decoded view of the records that have landed. Checkers hold promises against it when they are made, so a missing sync
- * shows in every run, and not only in the rare one that loses power at that moment.
+ * Checkers compare each vote and acknowledgement with this view when it is sent. A missing sync therefore shows up in every run, and not
+ * only in the rare run that loses power at that moment.
  */
 import { basename } from 'node:path'
 import { readSegment, segmentsIn } from '../../src/disk/wal/record.ts'

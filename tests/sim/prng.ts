@@ -1,8 +1,7 @@
 /**
  * Seeded random numbers for the simulator.
  *
- * Owns: one small generator (sfc32) and the draws that the simulator needs. The same seed gives the same numbers on every
- * machine. Not for secrets.
+ * Uses a small generator (sfc32). The same seed gives the same numbers on every machine. Not suitable for secrets.
  */
 
 /** A stream of random numbers. */

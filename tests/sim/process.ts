@@ -1,7 +1,7 @@
 /**
  * The event loop of one simulated process.
  *
- * Owns: that nothing runs while it is paused, and nothing ever again once it has ended. Leaves to others: what runs (member.ts).
+ * No callback runs while the process is paused or after it has exited. member.ts decides what runs on it.
  */
 import type { Loop } from '../../src/replica/ports.ts'
 import type { Prng } from './prng.ts'

@@ -1,8 +1,8 @@
 /**
- * Progress: a majority that is well answers everybody, agrees, and serves again, within a bound.
+ * Liveness checks: a healthy majority must respond to every client, converge and serve again within a time limit.
  *
- * Owns: what "well" means at the end of a run, and how long it may take. Safety without it is a cluster that does nothing
- * very correctly.
+ * Defines "healthy" at the end of a run, and the time limit. Without these checks, a cluster that does nothing would pass all safety
+ * checks.
  */
 import type { EndState } from './checker.ts'
 import { SimFailure, wrong } from './failure.ts'

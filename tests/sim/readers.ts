@@ -1,8 +1,8 @@
 /**
- * Simulated clients that only read, and stay where they are.
+ * Simulated clients that only read, always from the same member.
  *
- * Owns: asking a leader again and again, also when it is none any more and does not know: whoever is cut off from the others must not
- * show an old tree as the present one. Leaves to others: whether what they see is right (checkers/).
+ * They keep reading from a leader even after it has been replaced without noticing. A partitioned member must not return stale data as
+ * current. The checkers in checkers/ verify the results.
  */
 import type { SimMember } from './member.ts'
 import type { Prng } from './prng.ts'

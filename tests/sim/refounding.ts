@@ -1,8 +1,8 @@
 /**
- * The end of some runs: all but one member are lost for good, and that one goes on alone (`--force-new-cluster`).
+ * The final phase of some runs: all members but one are lost permanently, and the survivor continues alone (`--force-new-cluster`).
  *
- * Owns: losing them, and what must hold then: keys that nobody deleted are there, and the new cluster takes writes. The leader goes on,
- * since nobody knows more than it does. Leaves to `replica/start/force-new-cluster.ts` how a cluster is made of one member's data.
+ * Checks that keys that were not deleted still exist, and that the new cluster accepts writes. The survivor is the leader, because no other
+ * member has newer data. `replica/start/force-new-cluster.ts` creates the cluster from its data.
  */
 import { LASTING_KEYS } from './clients.ts'
 import { wrong } from './failure.ts'

@@ -6,7 +6,11 @@ import { runSeed } from './soak.ts'
 
 const REGRESSIONS = BUGS.flatMap(({ name, regression }) => (regression ? [[name, regression] as const] : []))
 
-test.for(REGRESSIONS)('this bug has not come back: %s', { timeout: 120_000 }, async ([, { seed, kind }]) => {
-  const { acknowledged } = await (kind === 'lifecycle' ? runLifecycle(seed) : runSeed(seed, kind))
-  expect(acknowledged).toBeGreaterThan(0)
-})
+test.for(REGRESSIONS)(
+  'the regression seed passes for the past bug: %s',
+  { timeout: 120_000 },
+  async ([, { seed, kind }]) => {
+    const { acknowledged } = await (kind === 'lifecycle' ? runLifecycle(seed) : runSeed(seed, kind))
+    expect(acknowledged).toBeGreaterThan(0)
+  },
+)

@@ -1,4 +1,4 @@
-/** A simulated agent that renews several keys and directories with one entry. */
+/** A simulated agent that renews the TTLs of several keys and directories with one log entry. */
 import { FeatureLevel } from '../../src/store/commands/feature-level.ts'
 import { type ClientOdds, DIRS, EXPIRATION_FROM_MS, TTL_KEYS } from './clients.ts'
 import type { World } from './world.ts'

@@ -1,7 +1,7 @@
 /**
- * What scenarios are made of: a calm cluster with a leader, writes and reads as one line each, and an end that checks.
+ * Helpers for scenario tests: a fault-free cluster with a leader, one-line writes and reads, and a final check.
  *
- * Owns: the shorthand. No assertions but those of the world.
+ * They add no assertions beyond those of the simulator.
  */
 import type { RequestFailureCode } from '../../src/replica/ports.ts'
 import type { Command } from '../../src/store/commands/command.ts'

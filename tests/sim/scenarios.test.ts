@@ -1,4 +1,4 @@
-/** Named scenarios: what can go wrong, one story each. Every one ends with a healed cluster and all checkers. */
+/** Hand-written failure scenarios, one per test. Each ends by healing the cluster and running all checkers. */
 
 import { describe, expect, test } from 'vitest'
 import { cases } from '../support/search.ts'
@@ -28,8 +28,8 @@ async function loseSightOf(world: World, member: SimMember): Promise<void> {
   await world.run(3 * ELECTION_MS)
 }
 
-describe('leaders', () => {
-  test('a killed leader is replaced at once, and what it acknowledged stays', async () => {
+describe('leadership', () => {
+  test('a crashed leader is replaced within an election timeout, and its acknowledged writes survive', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     expect(await write(world, leader, setCommand('/a', 'kept'))).toMatchObject({ ok: true })
@@ -42,7 +42,7 @@ describe('leaders', () => {
     await end(world)
   })
 
-  test('a leader in a minority acknowledges nothing and steps down, while the majority goes on', async () => {
+  test('a leader in a minority acknowledges no write and steps down, while the majority continues', async () => {
     const world = await calmWorld(SEED, 5)
     const { leader, followers } = roles(world)
     world.split([leader, ...followers.slice(0, 1)])
@@ -58,7 +58,7 @@ describe('leaders', () => {
     await end(world)
   })
 
-  test('a member that was cut off comes back without an election', async () => {
+  test('a partitioned follower rejoins without causing an election', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     const [away] = followers
@@ -72,7 +72,7 @@ describe('leaders', () => {
     await end(world)
   })
 
-  test('a leader that cannot hear steps down: half a link is no link', async () => {
+  test('a leader that can send but not receive steps down', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     for (const follower of followers) world.network.cut(follower.id, leader.id)
@@ -85,7 +85,7 @@ describe('leaders', () => {
     await end(world)
   })
 
-  test('a follower that cannot hear the leader does not depose it', async () => {
+  test('a follower that receives nothing from the leader does not force an election', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     const term = leader.replica?.term
@@ -96,7 +96,7 @@ describe('leaders', () => {
     await end(world)
   })
 
-  test('a log that diverged is repaired', async () => {
+  test("a former leader's diverged log is repaired, and its pending writes succeed", async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     world.isolate(leader)
@@ -113,7 +113,7 @@ describe('leaders', () => {
     await end(world)
   })
 
-  test('a hand-over under load fails no write', async () => {
+  test('no write fails during a leadership transfer under load', async () => {
     const world = await calmWorld(SEED)
     const { leader } = roles(world)
     const { writes, stop } = load(world, world.members, 1)
@@ -131,7 +131,7 @@ describe('leaders', () => {
 })
 
 describe('writes', () => {
-  test('a write without a leader waits for one', async () => {
+  test('a write waits while there is no leader, and succeeds after the election', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     world.crash(leader)
@@ -142,7 +142,7 @@ describe('writes', () => {
     await end(world)
   })
 
-  test('a write that finds no leader in time was certainly not applied', async () => {
+  test('a write that fails with MUSTER_NO_LEADER is never applied', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     for (const other of followers) world.crash(other)
@@ -152,7 +152,7 @@ describe('writes', () => {
     expect(leader.replica?.store.tree.find('/a')).toBeUndefined()
   })
 
-  test('a write handed to a leader that crashes before it heard is proposed again, and applied once', async () => {
+  test('a write is proposed again and applied once if the leader crashes before receiving it', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     const [origin] = followers
@@ -166,7 +166,7 @@ describe('writes', () => {
     await end(world)
   })
 
-  test('a write that a crashed leader had passed on is applied once', async () => {
+  test('a write is applied once if the leader crashes after replicating it', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     const writes = followers.map((member, i) => world.ask(member, setCommand(`/w/${i}`, 'once')))
@@ -178,7 +178,7 @@ describe('writes', () => {
     await end(world)
   })
 
-  test('a proposal that arrives in a later term is not taken: its origin has proposed it again', async () => {
+  test('a delayed proposal from an earlier term is dropped, because its sender has proposed it again', async () => {
     for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed, 3, { requestMsMax: 5000 })
       const { leader, followers } = roles(world)
@@ -201,7 +201,7 @@ describe('writes', () => {
     }
   })
 
-  test('past its limit a member refuses at once, and nothing of it is applied', async () => {
+  test('a member rejects writes over its request limit with MUSTER_OVERLOADED', async () => {
     const world = await calmWorld(SEED, 3, { requestsMax: 4 })
     const { followers } = roles(world)
     const writes = Array.from({ length: 10 }, (_, i) =>
@@ -214,7 +214,7 @@ describe('writes', () => {
 })
 
 describe('reads', () => {
-  test('a leader that was replaced without knowing answers no quorum read', async () => {
+  test('a quorum read on a partitioned former leader times out instead of returning stale data', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     await write(world, leader, setCommand('/a', 'old'))
@@ -232,7 +232,7 @@ describe('reads', () => {
     await end(world)
   })
 
-  test('a read that waits for entries which a snapshot covers is answered when it is installed', async () => {
+  test('a quorum read on a lagging follower completes once a snapshot is installed', async () => {
     const world = await calmWorld(SEED, 3, { logEntriesMax: 20, checkpointEntries: 1 })
     const { leader, followers } = roles(world)
     const [behind] = followers
@@ -246,7 +246,7 @@ describe('reads', () => {
     await end(world)
   })
 
-  test('reads for which the core has no room wait for the next tick instead of spinning', async () => {
+  test('quorum reads over the pending-read limit wait for the next tick instead of spinning', async () => {
     const world = await calmWorld(SEED, 3, { readsMax: 1 })
     const { leader } = roles(world)
     world.network.odds = { ...world.network.odds, delayMsMin: 5, delayMsMax: 5 }
@@ -295,7 +295,7 @@ describe('snapshots', () => {
     await end(world)
   })
 
-  test('a crash right after a snapshot was installed keeps it or what was there before, whole', async () => {
+  test('a crash right after installing a snapshot leaves either the snapshot or the previous state intact', async () => {
     for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed, 3, { logEntriesMax: 20, checkpointEntries: 1 })
       const { leader, followers } = roles(world)
@@ -313,7 +313,7 @@ describe('snapshots', () => {
     }
   })
 
-  test('a crash in the middle of receiving one leaves nothing behind', async () => {
+  test('a follower that crashes while receiving a snapshot installs a new one after restarting', async () => {
     const world = await calmWorld(SEED, 3, { logEntriesMax: 20, checkpointEntries: 1 })
     const { leader, followers } = roles(world)
     const [behind] = followers
@@ -331,7 +331,7 @@ describe('snapshots', () => {
     await end(world)
   })
 
-  test('a damaged one is not taken, and the next is', async () => {
+  test('a corrupted snapshot is rejected, and the next intact one is installed', async () => {
     const world = await calmWorld(SEED, 3, { logEntriesMax: 20, checkpointEntries: 1 })
     const { leader, followers } = roles(world)
     const [behind] = followers
@@ -349,7 +349,7 @@ describe('snapshots', () => {
 })
 
 describe('crashes', () => {
-  test('a crash between a turn and its rows leaves tree and log in agreement, whatever landed', async () => {
+  test('the store and the log stay consistent after a crash with disk writes in progress', async () => {
     for (let seed = 1; seed <= cases(20); seed++) {
       const world = await calmWorld(seed, 3, { checkpointEntries: 3 })
       const { leader, followers } = roles(world)
@@ -366,7 +366,7 @@ describe('crashes', () => {
     }
   })
 
-  test('what followers acknowledged is on their disks: they keep it without the leader', async () => {
+  test('followers keep an acknowledged write after all members crash and the leader stays down', async () => {
     for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed)
       const { leader, followers } = roles(world)
@@ -380,7 +380,7 @@ describe('crashes', () => {
     }
   })
 
-  test('all crash at once, in the middle of writes: what was acknowledged is there', async () => {
+  test('acknowledged writes survive when all members crash at once under load', async () => {
     for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed, seed % 2 === 0 ? 3 : 5, { checkpointEntries: 7 })
       world.diskSpeeds.fill({ msMin: 2, msMax: 10 })
@@ -393,7 +393,7 @@ describe('crashes', () => {
     }
   })
 
-  test('a member alone loses nothing that it acknowledged', async () => {
+  test('a single-member cluster loses no acknowledged write in a crash', async () => {
     for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed, 1, { checkpointEntries: 3 })
       const member = world.member(0)
@@ -406,7 +406,7 @@ describe('crashes', () => {
     }
   })
 
-  test('a slow disk of a leader costs it the leadership, and nothing else', async () => {
+  test('a leader with a slow disk loses leadership, and most writes still succeed', async () => {
     const world = await calmWorld(SEED)
     const { leader } = roles(world)
     const { writes, stop } = load(world, world.members, 5)
@@ -424,7 +424,7 @@ describe('crashes', () => {
 describe('a disk that hangs', () => {
   const HANGS = { msMin: 1e9, msMax: 1e9 }
 
-  test('costs a leader its office: the others elect one, and serve what was asked of them', async () => {
+  test('makes the leader step down, and the other members elect a new leader and serve their writes', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     await world.run(ELECTION_MS)
@@ -447,8 +447,8 @@ describe('a disk that hangs', () => {
   })
 })
 
-describe('time', () => {
-  test('a leader that was away steps down before anything else, and expires nothing', async () => {
+describe('clocks and TTLs', () => {
+  test('a leader that resumes after a long pause steps down first, and expires no keys', async () => {
     const world = await calmWorld(SEED)
     const { leader } = roles(world)
     expect(await write(world, leader, setCommand('/t', 'alive', 2 * ELECTION_MS))).toMatchObject({ ok: true })
@@ -462,7 +462,7 @@ describe('time', () => {
     await end(world)
   })
 
-  test('no key expires because of an election, and each soon after its time', async () => {
+  test('an election expires no key early, and each key expires soon after its deadline', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     for (let i = 0; i < 10; i++) await write(world, leader, setCommand(`/t/${i}`, 'x', 300 + 20 * i))
@@ -476,7 +476,7 @@ describe('time', () => {
     await end(world)
   })
 
-  test('without a leader the clock stands still, however long', async () => {
+  test('TTLs do not count down while there is no leader', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
     await write(world, leader, setCommand('/t', 'alive', 500))
@@ -489,7 +489,7 @@ describe('time', () => {
     await end(world)
   })
 
-  test('wall clocks may jump', async () => {
+  test('wall clock jumps affect neither TTLs nor leadership', async () => {
     const world = await calmWorld(SEED)
     const { leader } = roles(world)
     await write(world, leader, setCommand('/t', 'x', 300))
@@ -501,7 +501,7 @@ describe('time', () => {
     await end(world)
   })
 
-  test('a leader that comes back goes on from the clock of the one between', async () => {
+  test("a re-elected leader continues the replicated clock from the previous leader's value", async () => {
     for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed)
       const { leader, followers } = roles(world)
@@ -527,7 +527,7 @@ describe('time', () => {
 describe('watchers', () => {
   const CALM = { moves: 0, overflows: 0, slowMsMax: 0 }
 
-  test('go on elsewhere when their member crashes, and miss nothing', async () => {
+  test('resume on another member after a crash, and miss no events', async () => {
     const world = await calmWorld(SEED)
     const watchers = Array.from({ length: 8 }, (_, i) => new SimWatcher(world, `w${i}`, CALM))
     await world.run(50)
@@ -546,7 +546,7 @@ describe('watchers', () => {
     expect(world.judge.watches.deliveredCount).toBeGreaterThan(50)
   })
 
-  test('live through a snapshot at their member, and look back for what it skipped', async () => {
+  test('receive every event when their member catches up through a snapshot', async () => {
     const world = await calmWorld(SEED, 3, { logEntriesMax: 20, checkpointEntries: 1 })
     const { leader, followers } = roles(world)
     const [behind] = followers

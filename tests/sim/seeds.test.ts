@@ -1,7 +1,8 @@
 /**
- * Seeds: whole runs drawn from a number each.
+ * Runs whole random simulations, each generated from one seed.
  *
- * `SIM_SEED=n` replays one, with SIM_MEMBERS as a failure says; `SIM_SEEDS=n` says how many to run, from `TEST_SEED` on.
+ * `SIM_SEED=n` replays one seed, with SIM_MEMBERS set as the failure report shows. `SIM_SEEDS=n` sets how many seeds to run, starting at
+ * `TEST_SEED`.
  */
 
 import { expect, test, vi } from 'vitest'
@@ -35,11 +36,11 @@ async function runSeeds(count: number, membership: Membership): Promise<Totals> 
 }
 
 if (ONE !== undefined) {
-  test(`seed ${ONE} breaks nothing`, async () => {
+  test(`seed ${ONE} violates no invariant`, async () => {
     expect(await runSeed(Number(ONE), MEMBERS)).toMatchObject({ simulatedMs: expect.any(Number) })
   })
 } else {
-  test(`${COUNT} seeds from ${SEED} on break nothing, and a healed majority makes progress`, async () => {
+  test(`${COUNT} seeds starting at ${SEED} violate no invariant, and a healed majority makes progress`, async () => {
     const total = await runSeeds(COUNT, 'changing')
     // Runs that do nothing would pass every check.
     expect(total.acknowledged).toBeGreaterThan(COUNT * 30 * SHARE)
@@ -50,14 +51,14 @@ if (ONE !== undefined) {
   })
 
   const smallCount = Math.ceil(COUNT * SMALL_SHARE)
-  test(`${smallCount} seeds from ${SEED} on break nothing where one to three members come and go`, async () => {
+  test(`${smallCount} seeds starting at ${SEED} violate no invariant with membership changes among 1 to 3 members`, async () => {
     const total = await runSeeds(smallCount, 'small')
     expect(total.acknowledged).toBeGreaterThan(smallCount * 30 * SHARE)
     if (COUNT >= 100) expect(total.changes).toBeGreaterThan(smallCount)
   })
 
   const revokingCount = Math.ceil(COUNT * REVOKING_SHARE)
-  test(`${revokingCount} seeds from ${SEED} on break nothing while logins are revoked`, async () => {
+  test(`${revokingCount} seeds starting at ${SEED} violate no invariant while logins are revoked`, async () => {
     const total = await runSeeds(revokingCount, 'revoking')
     if (COUNT >= 100) expect(total.revokedRequests).toBeGreaterThan(revokingCount)
   })

@@ -1,8 +1,7 @@
 /**
- * How the members of a simulated cluster are set up: times short, bounds small, so that a few simulated seconds hold many
- * elections, snapshots and full queues.
+ * The ranges from which the settings of a simulated cluster are drawn.
  *
- * Owns: the numbers that a run's settings are drawn from.
+ * Timeouts are short and limits are small, so that a few simulated seconds contain many elections, snapshots and full queues.
  */
 import type { MemberId } from '../../src/raft/types.ts'
 import type { ReplicaSettings } from '../../src/replica/parts.ts'

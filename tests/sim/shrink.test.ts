@@ -1,7 +1,7 @@
 /**
- * Schedules as lists of small steps, which shrink: when one breaks something, fast-check prints the handful that is needed.
+ * Runs fault schedules as lists of small steps. When a schedule fails, fast-check shrinks it and prints the few steps that are needed.
  *
- * `SIM_SCHEDULES=n` says how many to try. Numbers in a step are read modulo what exists, so that every list means something.
+ * `SIM_SCHEDULES=n` sets how many to try. Numbers in a step are taken modulo the number of choices, so that every list is a valid schedule.
  */
 
 import fc from 'fast-check'

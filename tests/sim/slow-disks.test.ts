@@ -1,4 +1,6 @@
-/** Slow disks make writes slow, not impossible. A leader whose disk is far slower than the others makes way. */
+/**
+ * Tests that slow disks make writes slow but do not prevent them. A leader whose disk is much slower than the others transfers leadership.
+ */
 import { describe, expect, test } from 'vitest'
 import { sized } from '../support/search.ts'
 import { calmWorld, end, load, readQuorum, roles, SOON_MS, setCommand, tally, write } from './scenario.ts'
@@ -22,12 +24,12 @@ async function heal(world) {
   await end(world)
 }
 
-describe.each([1.2, 2.5])('where a sync takes %f election timeouts', (factor) => {
+describe.each([1.2, 2.5])('disks whose sync takes %f election timeouts', (factor) => {
   test.each([
     ['a lone member', 1, false],
     ['three members', 3, false],
     ['the followers of a fast leader', 3, true],
-  ])('%s answer every write, in one term', async (_, size, isLeaderFast) => {
+  ])('cause no failed write and no election (slow: %s)', async (_, size, isLeaderFast) => {
     for (const seed of SEEDS) {
       const world = await calmWorld(seed, size)
       const { leader } = roles(world)
@@ -40,7 +42,7 @@ describe.each([1.2, 2.5])('where a sync takes %f election timeouts', (factor) =>
     }
   })
 
-  test('members publish their client URLs, as after a restore, in one term', async () => {
+  test('let members publish their client URLs without an election, as after a restore', async () => {
     for (const seed of SEEDS) {
       const world = await calmWorld(seed)
       const { leader } = roles(world)
@@ -63,7 +65,7 @@ describe.each([1.2, 2.5])('where a sync takes %f election timeouts', (factor) =>
     [3, 1],
     [5, 0],
     [5, 2],
-  ])('%i members, %i of them fast, replace a leader that is lost', async (size, fast) => {
+  ])('let a cluster of %i members (%i with fast disks) replace a lost leader', async (size, fast) => {
     for (const seed of SEEDS) {
       const world = await calmWorld(seed, size)
       const { leader, followers } = roles(world)
@@ -80,7 +82,7 @@ describe.each([1.2, 2.5])('where a sync takes %f election timeouts', (factor) =>
   })
 })
 
-test('a quorum read waits for no disk', async () => {
+test('a quorum read does not wait for slow disks', async () => {
   const world = await calmWorld(1)
   await write(world, world.member(0), setCommand('/a', 'x'))
   world.diskSpeeds.fill(slow(3))
@@ -92,7 +94,7 @@ test('a quorum read waits for no disk', async () => {
   await heal(world)
 })
 
-test('a leader whose disk hangs hands over after an election timeout, and no write through another member fails', async () => {
+test('a leader whose disk hangs transfers leadership, and no write through a follower fails', async () => {
   const world = await calmWorld(1)
   const { leader, followers } = roles(world)
   await world.run(ELECTION_MS)
@@ -103,7 +105,7 @@ test('a leader whose disk hangs hands over after an election timeout, and no wri
   await heal(world)
 })
 
-test('no TTL runs out while nothing can be committed', async () => {
+test('no key expires while all disks hang and nothing can be committed', async () => {
   const world = await calmWorld(1)
   const { leader } = roles(world)
   await write(world, leader, setCommand('/a', 'x', 3 * ELECTION_MS))

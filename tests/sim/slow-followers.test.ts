@@ -1,4 +1,4 @@
-/** Followers that are slow or were away, while the others go on writing: they get to follow, and cost the others nothing. */
+/** Tests followers that are slow or were offline while writes continue. They must catch up without slowing down the other members. */
 
 import { describe, expect, test } from 'vitest'
 import { sized } from '../support/search.ts'
@@ -29,12 +29,12 @@ async function comeBack(seed: number, settings: Partial<WorldSettings>) {
   return { world, leader, behind, stop }
 }
 
-describe('a follower that needs a snapshot follows, though the others go on writing', () => {
+describe('a follower that needs a snapshot during continuous writes', () => {
   test.each([
     ['entries', { logEntriesMax: 20 }],
     // What is written during the transfer is twice as much as the log keeps for nobody in particular.
     ['bytes', { logBytesMax: 16 * 1024 }],
-  ])('where the log is bounded by %s', async (_bound, settings) => {
+  ])('catches up with a single snapshot when the log is limited by %s', async (_bound, settings) => {
     for (const seed of sized([1], [1, 2])) {
       const { world, leader, behind, stop } = await comeBack(seed, settings)
       const { snapshots } = world
@@ -50,7 +50,7 @@ describe('a follower that needs a snapshot follows, though the others go on writ
   })
 })
 
-test('a leader can hand over at any moment', async () => {
+test('a leader always counts healthy followers as recently active, so it can transfer leadership at any time', async () => {
   const world: World = await calmWorld(1)
   await world.run(2 * ELECTION_MS)
   const { leader } = roles(world)
@@ -65,31 +65,37 @@ test('a leader can hand over at any moment', async () => {
 })
 
 describe('a follower with a slow disk', () => {
-  test.each([0.5, 0.9, 1.2, 2])('knows its leader where a write takes %f election timeouts', async (factor) => {
-    const world = await calmWorld(1)
-    const { leader, followers } = roles(world)
-    const [slow] = followers as [SimMember]
-    const term = leader.replica?.term
-    world.diskSpeeds[world.members.indexOf(slow)] = { msMin: factor * ELECTION_MS, msMax: factor * ELECTION_MS * 1.05 }
-    const { writes, stop } = load(world, world.others(slow), 20)
-    await world.run(5 * ELECTION_MS)
-    const through = []
-    let known = 0
-    for (let i = 0; i < 300; i++) {
-      if (i % 10 === 0) through.push(world.ask(slow, setCommand('/x', `${i}`)))
-      await world.run(ELECTION_MS / 10)
-      if (slow.replica?.roleView.leader === leader.id) known++
-    }
-    stop()
-    await world.mustReach('writes wait', () => world.waitingCount === 0, SOON_MS)
-    expect(known).toBe(300)
-    expect([world.leader() === leader, leader.replica?.term]).toEqual([true, term])
-    expect(tally(through)).toEqual({ ok: 30 })
-    expect(tally(writes)).toEqual({ ok: writes.length })
-    await end(world)
-  })
+  test.each([0.5, 0.9, 1.2, 2])(
+    'keeps its leader and completes writes when a sync takes %f election timeouts',
+    async (factor) => {
+      const world = await calmWorld(1)
+      const { leader, followers } = roles(world)
+      const [slow] = followers as [SimMember]
+      const term = leader.replica?.term
+      world.diskSpeeds[world.members.indexOf(slow)] = {
+        msMin: factor * ELECTION_MS,
+        msMax: factor * ELECTION_MS * 1.05,
+      }
+      const { writes, stop } = load(world, world.others(slow), 20)
+      await world.run(5 * ELECTION_MS)
+      const through = []
+      let known = 0
+      for (let i = 0; i < 300; i++) {
+        if (i % 10 === 0) through.push(world.ask(slow, setCommand('/x', `${i}`)))
+        await world.run(ELECTION_MS / 10)
+        if (slow.replica?.roleView.leader === leader.id) known++
+      }
+      stop()
+      await world.mustReach('writes wait', () => world.waitingCount === 0, SOON_MS)
+      expect(known).toBe(300)
+      expect([world.leader() === leader, leader.replica?.term]).toEqual([true, term])
+      expect(tally(through)).toEqual({ ok: 30 })
+      expect(tally(writes)).toEqual({ ok: writes.length })
+      await end(world)
+    },
+  )
 
-  test('notices all the same that its leader is gone', async () => {
+  test('still detects that it has lost contact with the leader', async () => {
     const world = await calmWorld(1)
     const { leader, followers } = roles(world)
     const [slow] = followers as [SimMember]

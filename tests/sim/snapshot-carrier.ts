@@ -1,8 +1,8 @@
 /**
- * Snapshots on their way between simulated members.
+ * Transfers snapshots between simulated members.
  *
- * Owns: what the network and crashes do to a stream of chunks, and that its sender hears of the end once, as the transport
- * promises. What is sent and staged, and how, is the product's (replica/driver.ts).
+ * Applies network faults and crashes to the stream of chunks, and notifies the sender of the end exactly once, as the transport guarantees.
+ * The product code (replica/driver.ts) does the sending and staging.
  */
 import { isDamage } from '../../src/disk/errors.ts'
 import type { InstallSnapshot } from '../../src/raft/message.ts'

@@ -1,7 +1,7 @@
 /**
- * One seed: a plan drawn, a cluster under its faults, then healed and held to progress.
+ * Runs one seed: draws a fault plan, runs a cluster under those faults, then heals it and checks that it makes progress.
  *
- * Owns: the two halves of a run and the report of a failed one.
+ * Also builds the report of a failed run.
  */
 
 import { LEVEL_BASE, LEVEL_MAX } from '../../src/store/commands/feature-level.ts'

@@ -1,8 +1,8 @@
 /**
- * What happens when: the simulated time and the events to come.
+ * The simulated time and the queue of scheduled events.
  *
- * Owns: order. Events at equal times run in the order in which they were planned, so a run depends on its seed only. Knows
- * nothing of members.
+ * Events with equal times run in the order in which they were scheduled, so a run depends only on its seed. This file is independent of
+ * members.
  */
 
 interface Planned {

@@ -1,8 +1,8 @@
 /**
- * Simulated watchers: each follows a path for ever, by long polls or a stream, at one member after the other.
+ * Simulated watchers. Each watches a path indefinitely, with long polls or a stream, and moves from member to member.
  *
- * Owns: going on where it left off (`waitIndex` one more than the last event) at whichever member, as client libraries do.
- * Leaves to others: what it must have seen (checkers/watches.ts).
+ * Like a client library, a watcher resumes on any member with `waitIndex` set to the last event's index plus one. checkers/watches.ts
+ * checks which events it must have received.
  */
 import type { Event } from '../../src/store/events/event.ts'
 import type { WatchHub } from '../../src/store/watches/watch.ts'

@@ -1,8 +1,8 @@
 /**
- * A cluster in one thread: true replicas on simulated time, network, disks and clocks.
+ * A cluster in one thread: real replicas with simulated time, network, disks and clocks.
  *
- * Owns: the members, the order of everything, what is asked and answered, and the trace. Leaves to others: which faults
- * come (faults.ts), what clients want (clients.ts, watchers.ts), what must hold (judge.ts).
+ * Manages the members, the order of events, the requests and responses, and the trace. Faults are in faults.ts, client workloads in
+ * clients.ts and watchers.ts, and invariants in judge.ts.
  */
 
 import { isDamage } from '../../src/disk/errors.ts'

@@ -1,4 +1,4 @@
-/** The store index is taken further, and the past ends there. */
+/** Tests the advanceIndex command, which moves the store index forward and clears the event history. */
 import { expect, test } from 'vitest'
 import { ADVANCED_INDEX_MAX } from '../../src/api.ts'
 import type { Event } from '../../src/store/events/event.ts'
@@ -28,7 +28,7 @@ function watch(rig: StoreRig, since: number, stream = true) {
   return { events, ends, answer }
 }
 
-test('the next write gets the index behind it, and POST a name behind what was copied', () => {
+test('the next write, and the key that a POST generates, use the index after the target', () => {
   const rig = rigAt(3)
   const outcome = rig.apply({ kind: 'advanceIndex', to: 1229 })
   expect(outcome).toMatchObject({ ok: true, event: { index: 1229 } })
@@ -36,19 +36,19 @@ test('the next write gets the index behind it, and POST a name behind what was c
   expect(rig.do(command.post('/q', 'job')).node.key).toBe('/q/00000000000000001230')
 })
 
-test('an index that lies behind stays where it is', () => {
+test('a target below the current index leaves the store index unchanged', () => {
   const rig = rigAt(3)
   expect(rig.apply({ kind: 'advanceIndex', to: 2 })).toMatchObject({ ok: true, event: { index: 3 } })
   expect(rig.do(command.set('/k', 'v')).index).toBe(4)
 })
 
-test('the largest index that may be asked for leaves room for writes', () => {
+test('writes still work after advancing to the maximum allowed index', () => {
   const rig = rigAt(1)
   rig.apply({ kind: 'advanceIndex', to: ADVANCED_INDEX_MAX })
   expect(rig.do(command.set('/k', 'v')).index).toBe(ADVANCED_INDEX_MAX + 1)
 })
 
-test('keys, statistics and watchers are told of nothing', () => {
+test('advancing the index changes no keys or statistics and sends no events to watchers', () => {
   const rig = rigAt(2)
   const before = { ...rig.store.stats }
   const { events, ends } = watch(rig, 0)
@@ -62,20 +62,20 @@ test.each([
   ['of the time before', 2],
   ['between, which only another cluster knows', 20],
   ['that the index was taken to', 50],
-])('who looks back to an index %s is told that it is gone', (_which, since) => {
+])('a watch fails with "cleared" when it starts from an index %s', (_which, since) => {
   const rig = rigAt(5)
   rig.apply({ kind: 'advanceIndex', to: 50 })
   expect(watch(rig, since, false).answer).toEqual({ kind: 'cleared', oldest: 51, requested: since, storeIndex: 50 })
   expect(watch(rig, since).answer.kind).toBe('cleared')
 })
 
-test('history begins anew where the index lies behind, too: what was copied since is no past of its clients', () => {
+test('the history is cleared even when the target is below the current index', () => {
   const rig = rigAt(5)
   rig.apply({ kind: 'advanceIndex', to: 3 })
   expect(watch(rig, 3).answer.kind).toBe('cleared')
 })
 
-test('who has seen everything misses nothing', () => {
+test('a watcher that is up to date misses no events', () => {
   const rig = rigAt(5)
   const before = watch(rig, 6)
   rig.apply({ kind: 'advanceIndex', to: 50 })
@@ -86,7 +86,7 @@ test('who has seen everything misses nothing', () => {
   expect(watch(rig, 51, false).answer).toMatchObject({ kind: 'found', event })
 })
 
-test('who waits for an index that is passed over is told to begin anew; for a later one, goes on', () => {
+test('a watcher waiting for a skipped index ends with "cleared", and one waiting for a later index continues', () => {
   const rig = rigAt(5)
   const passed = watch(rig, 20)
   const last = watch(rig, 50, false)
@@ -98,7 +98,7 @@ test('who waits for an index that is passed over is told to begin anew; for a la
   expect([passed.events.length, last.events.length, later.events.length]).toEqual([0, 0, 1])
 })
 
-test('index and end of the past survive a restart', async () => {
+test('the advanced index and the cleared history survive a restart', async () => {
   const disk = new SavedStore()
   const rig = rigAt(5)
   await disk.save(rig.store)
@@ -112,7 +112,7 @@ test('index and end of the past survive a restart', async () => {
   expect(again.do(command.set('/k', 'v')).index).toBe(51)
 })
 
-test('the events before it leave the disk with the next checkpoint', async () => {
+test('earlier events are deleted from disk with the next checkpoint', async () => {
   const disk = new SavedStore()
   const rig = rigAt(5)
   await disk.save(rig.store)

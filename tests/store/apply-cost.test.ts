@@ -1,4 +1,4 @@
-/** What an entry costs does not grow with what is stored. Work is counted here, never timed. */
+/** Tests that the cost of applying an entry does not grow with the stored data. The tests count calls and never measure time. */
 import { Buffer } from 'node:buffer'
 import { expect, test, vi } from 'vitest'
 import type { Command, KeyCondition, TransactionChange } from '../../src/store/commands/command.ts'
@@ -46,32 +46,38 @@ test.for([
   ['a comparison that fails', command.swap('/long', 'new', { value: 'other' }), false],
   ['a transaction that fails after a delete', transaction([command.remove('/long'), command.remove('/none')]), false],
   ['a transaction that fails after a write', transaction([command.set('/long', ''), command.remove('/none')]), false],
-] as const)('%s does not measure the stored value, at the gate or when it is applied', ([, asked, isOk]) => {
-  const rig = filled()
-  const { tree } = rig.store
-  const bytes = tree.bytes
-  const act = (): void => {
-    addedBytes(asked, tree)
-    expect(rig.apply(asked)?.ok).toBe(isOk)
-  }
-  expect(callsIn(act, Buffer, 'byteLength', (text) => text === LONG)).toBe(0)
-  expect([tree.find('/long')?.valueBytes, tree.bytes]).toEqual([LONG.length + 2, bytes])
-})
+] as const)(
+  "%s does not recompute the stored value's size, in the capacity check or when applied",
+  ([, asked, isOk]) => {
+    const rig = filled()
+    const { tree } = rig.store
+    const bytes = tree.bytes
+    const act = (): void => {
+      addedBytes(asked, tree)
+      expect(rig.apply(asked)?.ok).toBe(isOk)
+    }
+    expect(callsIn(act, Buffer, 'byteLength', (text) => text === LONG)).toBe(0)
+    expect([tree.find('/long')?.valueBytes, tree.bytes]).toEqual([LONG.length + 2, bytes])
+  },
+)
 
-test.for(Object.entries(REFRESHES))('%s counts its value once towards the next checkpoint', ([, refresh]) => {
-  const rig = filled()
-  const { store } = rig
-  store.captureCheckpoint()
-  const counted = [1, 2, 3].map(() => {
-    rig.do({ ...refresh, prevIndex: store.storeIndex } as Command)
-    return [store.unsavedBytes, store.tree.changedRowBytes]
-  })
-  expect(counted[0]?.every((bytes) => bytes > LONG.length)).toBe(true)
-  expect(counted[2]).toEqual(counted[0])
-  expect([...store.captureCheckpoint().changes]).toEqual([['/long', store.tree.find('/long')]])
-})
+test.for(Object.entries(REFRESHES))(
+  "%s counts the value's size only once towards the next checkpoint, however often it is repeated",
+  ([, refresh]) => {
+    const rig = filled()
+    const { store } = rig
+    store.captureCheckpoint()
+    const counted = [1, 2, 3].map(() => {
+      rig.do({ ...refresh, prevIndex: store.storeIndex } as Command)
+      return [store.unsavedBytes, store.tree.changedRowBytes]
+    })
+    expect(counted[0]?.every((bytes) => bytes > LONG.length)).toBe(true)
+    expect(counted[2]).toEqual(counted[0])
+    expect([...store.captureCheckpoint().changes]).toEqual([['/long', store.tree.find('/long')]])
+  },
+)
 
-test('`unchangedSince` does not go through the keys of its directory', () => {
+test('`unchangedSince` does not iterate over the keys of its directory', () => {
   const rig = filled()
   rig.do(command.set('/d/sub/a', '1'))
   const conditions = [{ ...EXISTS, path: '/d', unchangedSince: rig.store.storeIndex }]
@@ -79,7 +85,7 @@ test('`unchangedSince` does not go through the keys of its directory', () => {
   expect(callsIn(act, Children.prototype, 'values')).toBe(0)
 })
 
-test('removing a small directory does not go through all watchers below it', () => {
+test('removing a small directory does not iterate over all watchers below it', () => {
   const rig = filled()
   const logs = Array.from({ length: 1000 }, (_, at) => record(rig, `/d/${at}`).log)
   const { index } = rig.do(command.set('/d/7', '1'))

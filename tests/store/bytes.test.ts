@@ -1,10 +1,10 @@
-/** The writer of byte strings: what its pieces keep alive. */
+/** Tests how much memory the buffers returned by `ByteWriter` retain. */
 import { expect, test } from 'vitest'
 import { ByteWriter } from '../../src/store/bytes.ts'
 
 const MIB = 1024 * 1024
 
-test('the block of a long piece goes with that piece', () => {
+test('ByteWriter does not reuse the large buffer of a long result for the next short one', () => {
   const writer = new ByteWriter()
   writer.text('x'.repeat(10 * MIB))
   const long = writer.finish()

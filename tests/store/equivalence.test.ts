@@ -1,4 +1,7 @@
-/** One state, four ways: live, from its rows, from a snapshot of them, and from its last checkpoint plus the log. */
+/**
+ * Tests that the state is the same in four forms: live, loaded from disk, received as a snapshot, and rebuilt from the last checkpoint plus
+ * the log.
+ */
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -84,7 +87,7 @@ async function expectSame(
   expect(await history(found, onDisk)).toEqual(await history(wanted, wantedDisk))
 }
 
-test('a state from its rows, and one from a snapshot, are the live one', async () => {
+test('a state loaded from disk and a state received as a snapshot both equal the live state', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(diskStep, { maxLength: 60, size: 'max' }), async (steps) => {
       const disk = new SavedStore()
@@ -103,7 +106,7 @@ test('a state from its rows, and one from a snapshot, are the live one', async (
   )
 })
 
-test('the last checkpoint, and the log after its applied index, make the same state again', async () => {
+test('replaying the log on top of the last checkpoint reproduces the live state', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(diskStep, { maxLength: 60, size: 'max' }), async (steps) => {
       const disk = new SavedStore()
@@ -128,7 +131,7 @@ test('the last checkpoint, and the log after its applied index, make the same st
   )
 })
 
-describe('a removed directory with more in it than one sweep takes', () => {
+describe('a removed directory too large to clean up in one pass', () => {
   const count = 12_000
 
   async function filled(): Promise<{ rig: StoreRig; disk: SavedStore }> {
@@ -140,7 +143,7 @@ describe('a removed directory with more in it than one sweep takes', () => {
     return { rig, disk }
   }
 
-  test('leaves expiry bit by bit, shows nothing meanwhile, and leaves the disk with the next checkpoint', async () => {
+  test('is cleaned up incrementally, exposes no TTL deadlines, and leaves the disk with the next checkpoint', async () => {
     const { rig, disk } = await filled()
     let rounds = 0
     for (; rounds < 10 && rig.store.sweeping; rounds += 1) {
@@ -153,7 +156,7 @@ describe('a removed directory with more in it than one sweep takes', () => {
     expect([...rig.store.captureCheckpoint().changes]).toEqual([])
   })
 
-  test('is gone from a checkpoint in the middle of it, and stays gone when its names come back', async () => {
+  test('is absent from a checkpoint taken during cleanup, even if some of its paths are recreated', async () => {
     const { rig, disk } = await filled()
     rig.store.sweep()
     rig.do(command.set('/d/3/13', 'new'))
@@ -163,7 +166,7 @@ describe('a removed directory with more in it than one sweep takes', () => {
     expect([restored.nextDeadlineMs(), disk.nodeCount]).toEqual([undefined, 3])
   })
 
-  test('is gone from a snapshot that was taken in the middle of it', async () => {
+  test('is absent from a snapshot taken during cleanup', async () => {
     const { rig, disk } = await filled()
     rig.store.sweep()
     const elsewhere = new SavedStore()
@@ -172,7 +175,7 @@ describe('a removed directory with more in it than one sweep takes', () => {
   })
 })
 
-test('events are the same to watchers after a restart, ttl and all', async () => {
+test('past events, including their TTLs, are the same after a restart', async () => {
   const disk = new SavedStore()
   const rig = new StoreRig()
   rig.do(command.set('/k', 'v', { ttl: ttl(2500) }))
@@ -184,7 +187,7 @@ test('events are the same to watchers after a restart, ttl and all', async () =>
   expect((await history(stateMachine, disk))[1]?.prevNode?.ttlSeconds).toBe(2)
 })
 
-test('the digest tells states apart by value, index, deadline and clock', () => {
+test('the digest changes with a value, an index, a deadline or the clock', () => {
   const rig = new StoreRig()
   const digests = new Set<string>()
   const add = (): unknown => digests.add(rig.store.digest())

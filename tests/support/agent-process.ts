@@ -1,7 +1,7 @@
 /**
- * `muster register` and its kin as real processes.
+ * Runs `muster register` and the other agents as real processes.
  *
- * Owns: starting them against given servers, with a folder of their own for sockets. Asserts nothing.
+ * Starts them against the given servers, with their own directory for sockets. Contains no assertions.
  */
 
 import { join } from 'node:path'

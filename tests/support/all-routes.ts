@@ -1,5 +1,5 @@
 /**
- * Every path that a member serves to clients, from the routes themselves: one that is added is among them at once.
+ * Lists every path that a member serves to clients. The list comes from the route definitions, so a new route is included automatically.
  */
 import { registeredRoutes } from '../../scripts/routes.ts'
 

@@ -1,4 +1,7 @@
-/** Random text of any code points. For `unit: 'binary'` fast-check builds a map of all 1.1 million, and the worker keeps it. */
+/**
+ * Generates random text from any code points. Avoids fast-check's `unit: 'binary'`, which builds a map of all 1.1 million code points that
+ * stays in the worker's memory.
+ */
 import fc from 'fast-check'
 
 const SURROGATES = { first: 0xd800, count: 0x800 }

@@ -1,7 +1,7 @@
 /**
- * Users, roles and the flag of a true store, without a server.
+ * Users, roles and the auth-enabled flag in a real store, without a server.
  *
- * Owns: short forms of records, and carrying decisions out at once. Asserts nothing.
+ * Provides shorthand for records, and applies auth decisions immediately. Contains no assertions.
  */
 import type { AuthDecision } from '../../src/auth/decision.ts'
 import { AuthRecords, type Permissions, putRole, putUser } from '../../src/auth/records.ts'

@@ -1,4 +1,4 @@
-/** Around each file of tests. */
+/** Setup and teardown for each test file. */
 
 import { globSync, readFileSync, rmSync } from 'node:fs'
 import fc from 'fast-check'

@@ -1,4 +1,4 @@
-/** Once for each run of vitest: builds the commands that tests start, and keeps the caller's settings away from the workers. */
+/** Global setup for each vitest run. Builds the commands that tests start, and keeps the caller's settings from reaching the workers. */
 import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdtempSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,5 +1,6 @@
 /**
- * For tests that ask by the fast path and by `node:http`: random requests, comparable answers, and a server that tells which way was taken.
+ * Helpers for tests that compare the fast path with `node:http`: random requests, normalized responses, and a server that reports which
+ * path handled a request.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Server } from 'node:net'

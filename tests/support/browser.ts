@@ -1,7 +1,7 @@
 /**
- * A real browser (Debian's chromium) with the console of a member that the test started.
+ * Opens the console of a test member in a real browser (Debian's chromium).
  *
- * Owns: the browser's life, and that a page which complains fails its test. Leaves to others: what is done on the page.
+ * Starts and stops the browser, and fails the test if the page reports an error. The tests perform the actions on the page.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { type Browser, chromium, type Page } from 'playwright-core'

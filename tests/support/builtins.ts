@@ -1,4 +1,7 @@
-/** Stand-ins for functions of Node.js. `vi.mock` would not reach modules that an earlier file has loaded into this process. */
+/**
+ * Replaces built-in Node.js functions with stubs. `vi.mock` would not affect modules that an earlier test file has loaded into this
+ * process.
+ */
 import { syncBuiltinESMExports } from 'node:module'
 import { afterAll } from 'vitest'
 

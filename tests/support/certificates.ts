@@ -1,7 +1,7 @@
 /**
- * Certificates for tests, made while they run: authorities, what they vouch for, and what they revoked.
+ * Generates CAs, certificates and revocation lists while the tests run.
  *
- * Owns: the bytes of certificates and lists, and writing them to files. Asserts nothing.
+ * Encodes them and writes them to files. Contains no assertions.
  */
 import { generateKeyPairSync, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto'
 import { rename, writeFile } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** A member with transactions and authors, and the short forms that their tests need. */
+/** Starts a member that supports transactions and records authors, and provides shorthand for the tests of those features. */
 import { onTestFinished } from 'vitest'
 import { MusterClient } from '../../src/client/client.ts'
 import type { TxnChange } from '../../src/client/keys/changes.ts'

@@ -1,7 +1,7 @@
 /**
- * Members as real processes whose cluster grows and shrinks while it runs.
+ * A cluster of real member processes that grows and shrinks while it runs.
  *
- * Owns: the words to `/v2/members`, and the command lines of those that join. Asserts nothing.
+ * Sends the requests to `/v2/members`, and builds the command lines of joining members. Contains no assertions.
  */
 import { join } from 'node:path'
 import { request } from 'undici'

@@ -1,4 +1,4 @@
-/** A child that dies fails its test with its output, and an end that the test has caused or expects does not. */
+/** Tests that a child process that dies fails its test and shows its output, unless the test caused or expects the exit. */
 import { expect, test } from 'vitest'
 import { Child, unlessChildDies } from './child.ts'
 import { quoted } from './commands.ts'
@@ -8,19 +8,19 @@ import { startChild } from './scratch.ts'
 const FOR_EVER = new Promise(() => {})
 const shell = (line: string) => startChild('sh', ['-c', line], { group: true })
 
-test.fails('the runner ends a test that waits for a dead child', { timeout: NEVER_MS }, () => {
+test.fails('the runner fails a waiting test when its child process dies', { timeout: NEVER_MS }, () => {
   shell('exit 1')
   return FOR_EVER
 })
 
-test('the failure says how the child died, and what it printed', async () => {
+test("the failure includes the child's exit status and output", async () => {
   const failureOf = (start) => unlessChildDies(() => start() && FOR_EVER).catch(String)
   const failed = failureOf(() => shell('echo out$((1+1)); echo err >&2; exit 3'))
   expect(await failed).toMatch(/status 3.*out2\nerr/s)
   expect(await failureOf(() => new Child('/no/such/program', []))).toContain('ENOENT')
 })
 
-test('of several children that end, only the unexpected one fails the test', async () => {
+test('only an unexpected child exit fails the test', async () => {
   const run = unlessChildDies(async () => {
     const expected = [shell('true'), shell('exit 3').mayFail(), shell('exec sleep 600')]
     expected[2].kill('SIGTERM')
@@ -32,7 +32,7 @@ test('of several children that end, only the unexpected one fails the test', asy
   await expect(run).rejects.toThrow('a child died (SIGUSR2)')
 })
 
-test('quoted words reach a program unchanged', async () => {
+test('quoted arguments reach the program unchanged', async () => {
   const words = ['My Projects/müster', `it's "$HOME"`, '', '*']
   const child = shell(`printf '%s\\n' ${quoted(...words)}`)
   await child.exited

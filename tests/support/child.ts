@@ -1,7 +1,7 @@
 /**
- * One process that a test started: its output as it comes, its end, its signals, and the certainty that it is gone.
+ * A child process started by a test: its streamed output, its exit status and signals to it.
  *
- * Owns: one process, and that none outlives the test run. Leaves to others: what is started and what its output means.
+ * Ensures that no child outlives the test run. The caller decides what to start and how to interpret the output.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync, realpathSync } from 'node:fs'

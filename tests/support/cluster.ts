@@ -1,7 +1,7 @@
 /**
- * Members as real processes that form one cluster, and questions to all of them.
+ * A cluster of real member processes.
  *
- * Owns: starting them together, finding the leader, waiting until they agree, ending them. Asserts nothing.
+ * Starts the members together, queries them, finds the leader, waits until they converge, and stops them. Contains no assertions.
  */
 import { rm } from 'node:fs/promises'
 import { afterAll, beforeAll, beforeEach, onTestFailed, onTestFinished } from 'vitest'

@@ -1,4 +1,4 @@
-/** Members that come back different, as real processes: with an empty disk, at another address, in another release. */
+/** Helpers for real member processes that restart with an empty disk, at another address or with another release. */
 import { rm } from 'node:fs/promises'
 import { onTestFailed, onTestFinished } from 'vitest'
 import { Cluster } from './cluster.ts'

@@ -1,4 +1,4 @@
-/** Where the two commands are: as they are shipped, or their sources while coverage is measured. */
+/** The paths of `muster` and `musterd`: the built commands, or their sources when coverage is measured. */
 
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

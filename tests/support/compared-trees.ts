@@ -1,7 +1,7 @@
 /**
- * Members that have a tree, a peer port and nothing else, and compare what they hold.
+ * Minimal members with only a key tree and a peer port, which compare their data with each other.
  *
- * Owns: which of them leads, what each applies, a port that answers otherwise than it should. Asserts nothing.
+ * Controls which member leads and what each applies, and can make a peer port respond incorrectly. Contains no assertions.
  */
 import { onTestFinished } from 'vitest'
 import type { ComparisonPort } from '../../src/peer/comparison.ts'

@@ -1,4 +1,4 @@
-/** Instances of `web`, and which of them Consul itself lists for each filter. */
+/** Instances of the service `web`, and the instances that the real Consul returns for each filter. */
 export const FILTERED = {
   a: { tags: ['V2', 'eu'], attrs: { team: 'shop', 'rack-id': '7' } },
   b: { tags: ['v2'], attrs: { team: 'ads' } },

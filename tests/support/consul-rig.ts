@@ -1,4 +1,4 @@
-/** Instances for tests of Consul's API, and questions to it. Asserts nothing. */
+/** Service instances and request helpers for tests of the Consul API. Contains no assertions. */
 import { keysOf } from '../../src/catalog/layouts/keys.ts'
 import { makeInstance, type ServiceInstance } from '../../src/catalog/record.ts'
 

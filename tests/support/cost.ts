@@ -1,4 +1,4 @@
-/** Measures what a file of tests costs: its CPU time, that of its children, and how many it starts. */
+/** Measures the cost of a test file: its CPU time, the CPU time of its child processes, and the number of child processes. */
 import childProcess from 'node:child_process'
 import { subscribe } from 'node:diagnostics_channel'
 import { readFileSync } from 'node:fs'

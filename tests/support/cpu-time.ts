@@ -1,4 +1,7 @@
-/** For tests that tell linear work from quadratic work. Unlike wall time, CPU time does not grow while others have the cores. */
+/**
+ * Measures CPU time, for tests that distinguish linear from quadratic work. Unlike wall time, CPU time does not grow while other processes
+ * use the cores.
+ */
 
 /** Of this thread so far. */
 export function cpuMs(): number {

@@ -1,7 +1,5 @@
 /**
- * The real curl, as a user types it.
- *
- * Owns: running it and taking the answer apart.
+ * Runs the real curl as a user would, and parses the response.
  */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'

@@ -1,8 +1,8 @@
 /**
- * What must come of damage to the files of a member, stopped or running.
+ * The expected results of corrupting the files of a stopped or running member.
  *
- * Owns: the directories that are damaged, the case that a seed stands for, and its checks. Leaves to others: which seeds run, and in which
- * process (`tests/disk/damage.test.ts`).
+ * Creates the directories to corrupt, derives a case from a seed, and checks the result. `tests/disk/damage.test.ts` decides which seeds
+ * run, and in which process.
  */
 import { cp } from 'node:fs/promises'
 import { join } from 'node:path'

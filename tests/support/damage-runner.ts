@@ -1,5 +1,6 @@
 /**
- * A process for the cases of a running member (`damage-cases.ts`), which its parent sends one after the other. LevelDB may end it.
+ * A child process that runs the corruption cases for a running member (`damage-cases.ts`), which its parent sends one at a time. LevelDB
+ * may abort this process.
  */
 import { type Case, damageRunning } from './damage-cases.ts'
 

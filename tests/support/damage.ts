@@ -1,7 +1,7 @@
 /**
- * Damage to the data directory of a member that does not run.
+ * Corrupts the data directory of a stopped member in a way that every start detects.
  *
- * Owns: damage that every start finds. Leaves to others: random damage (`random-damage.ts`).
+ * Random corruption is in `random-damage.ts`.
  */
 import { readdir, truncate } from 'node:fs/promises'
 import { join } from 'node:path'

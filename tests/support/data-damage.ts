@@ -1,8 +1,8 @@
 /**
- * A member that is alone, on a real data directory and without ports: the disk, the replica and the scrub of a server.
+ * A single member on a real data directory, without network ports: the disk, the replica and the scrub of a server.
  *
- * Owns: its lives, with bounds so small that few writes make every kind of file, and what it shows of its state. Leaves to others: the
- * damage (`random-damage.ts`), and what should come of it.
+ * Starts and stops the member, and exposes its state. Its limits are so small that a few writes create every kind of file.
+ * `random-damage.ts` corrupts the files, and the tests check the result.
  */
 import { Database } from '../../src/disk/database.ts'
 import { serverConfig } from '../../src/entry/server-settings.ts'

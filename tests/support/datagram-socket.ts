@@ -1,5 +1,5 @@
 /**
- * A Unix socket that takes datagrams, as systemd's `NOTIFY_SOCKET` is. Node.js has none, so the C library is asked.
+ * A Unix datagram socket, like systemd's `NOTIFY_SOCKET`. Node.js does not support these, so it calls the C library.
  */
 import { dlopen } from 'node:ffi'
 import { rmSync } from 'node:fs'

@@ -1,7 +1,7 @@
 /**
- * What systemd would be told by a service, for a test.
+ * Collects the notifications that a service would send to systemd.
  *
- * Owns: the socket's life. Leaves to others: the socket (`datagram-socket.ts`).
+ * Opens and closes the socket, which is implemented in `datagram-socket.ts`.
  */
 import { onTestFinished } from 'vitest'
 import { openDatagramSocket } from './datagram-socket.ts'

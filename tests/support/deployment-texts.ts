@@ -1,8 +1,8 @@
 /**
- * From the texts of deployments to what a process is given, and to other addresses and folders.
+ * Parses the command lines and environment variables of a deployment, and relocates the deployment to this machine.
  *
- * Owns: reading command lines and lists of variables, and moving a deployment onto this machine: each of its machines becomes an address
- * of loopback, each port a free one, each absolute path one below a scratch folder. Nothing else changes.
+ * Each host becomes a loopback address, each port a free port, and each absolute path a path under a scratch directory. Nothing else
+ * changes.
  */
 import { freePort } from './free-port.ts'
 

@@ -1,7 +1,8 @@
 /**
- * How etcd was started in public: command lines, environments and files of guides, images and installers, and what comes of each here.
+ * Published ways of starting etcd (command lines, environments and files from guides, images and installers), with the expected result of
+ * each in muster.
  *
- * Owns: the facts: flags, variables, values. Leaves to others: reading such texts (`deployment-texts.ts`), starting what they say.
+ * This file holds only the data: flags, variables and values. `deployment-texts.ts` parses it, and the tests start the processes.
  */
 
 /** One process, as its author wrote it. */

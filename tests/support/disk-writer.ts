@@ -1,10 +1,10 @@
 /**
- * A process that opens a database, checks what it finds there, and writes until it is killed.
+ * A process that opens a database, verifies its contents, and writes until it is killed.
  *
- *     node tests/support/disk-writer.ts DIRECTORY ACKNOWLEDGED
+ * Usage: `node tests/support/disk-writer.ts DIRECTORY ACKNOWLEDGED`
  *
- * Owns: entries that follow from their index alone, so that the next life knows what has to be there. Checkpoints and trims go on beside them.
- * Says `open`, then the index of each entry that the disk has.
+ * Each entry is derived from its index alone, so the next run can compute the expected contents. Checkpoints and trims run concurrently. It
+ * prints `open`, and then the index of each entry once it is on disk.
  */
 import { crc32 } from 'node:zlib'
 import { Database } from '../../src/disk/database.ts'

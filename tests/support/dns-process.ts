@@ -1,7 +1,7 @@
 /**
- * The name server as a process, at the port where a machine looks for one: for a network of its own.
+ * Runs the DNS server as a process on the standard DNS port, for use in a separate network namespace.
  *
- * Words: the zone as JSON.
+ * Argument: the zone as JSON.
  */
 import { startDns } from './dns-server.ts'
 

@@ -1,7 +1,7 @@
 /**
- * Names served from a store in this process, and questions about them.
+ * A DNS server backed by an in-process store, with helpers to query it.
  *
- * Owns: starting both and ending them with the test, packets of questions and their answers. Asserts nothing.
+ * Starts both and stops them when the test ends. Encodes queries and decodes responses. Contains no assertions.
  */
 import { createSocket } from 'node:dgram'
 import { Resolver } from 'node:dns/promises'

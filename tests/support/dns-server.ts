@@ -1,7 +1,7 @@
 /**
- * A name server on loopback that answers SRV and A questions from a list.
+ * A DNS server on loopback that answers SRV and A queries from a list.
  *
- * Owns: as much of RFC 1035 as such an answer needs. Names that are not in the list do not exist.
+ * Implements only the parts of RFC 1035 that these answers need. Names that are not in the list do not exist.
  */
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'

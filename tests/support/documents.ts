@@ -1,4 +1,4 @@
-/** `muster apply` and `muster export` without a file or a process. */
+/** Runs the logic of `muster apply` and `muster export` without a file or a child process. */
 import { apply, compare } from '../../src/agents/apply/apply.ts'
 import { assignKeys } from '../../src/agents/apply/assign-keys.ts'
 import { type DesiredKeys, type FileFormat, readText } from '../../src/agents/apply/source.ts'

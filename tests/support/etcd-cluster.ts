@@ -1,7 +1,7 @@
 /**
- * Three real etcds that become three musterds, each with the same command line and data directory.
+ * Three real etcd processes that are replaced by three musterd processes with the same command lines and data directories.
  *
- * Owns: starting and ending them, and clients that remember what was acknowledged. Asserts nothing.
+ * Starts and stops them, and provides clients that record acknowledged writes. Contains no assertions.
  */
 import { onTestFailed, onTestFinished } from 'vitest'
 import { Child } from './child.ts'

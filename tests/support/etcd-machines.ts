@@ -1,8 +1,8 @@
 /**
- * Machines with etcd as a service, as Debian sets it up: each has its own `/etc` and `/var/lib/etcd`, and a `systemctl`.
+ * Fake machines with etcd installed as a Debian service. Each has its own `/etc` and `/var/lib/etcd`, and a `systemctl`.
  *
- * Owns: the folders that stand for machines, and what `systemctl` does with the services `etcd` and `musterd`, by their units and the
- * files that add to them. Asserts nothing.
+ * A directory represents each machine. The fake `systemctl` runs the services `etcd` and `musterd` from their unit files and drop-ins.
+ * Contains no assertions.
  */
 
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'

@@ -1,7 +1,8 @@
 /**
- * A real etcd 3.4 with the v2 API, where one is installed, and what differs between two servers that answer alike.
+ * Runs a real etcd 3.4 with the v2 API, if one is installed.
  *
- * Owns: starting and ending it on free ports, and masking. Asserts nothing.
+ * Starts it on free ports and stops it. Also masks the parts of a response that differ between two equivalent servers. Contains no
+ * assertions.
  */
 import { execFileSync } from 'node:child_process'
 import { rm } from 'node:fs/promises'

@@ -1,7 +1,7 @@
 /**
- * Waiting for something to become true, with a deadline.
+ * Polls until a condition is true, with a deadline.
  *
- * Owns: the loop. Tests wait with this and never for a fixed time.
+ * Tests use this instead of sleeping for a fixed time.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 

@@ -1,4 +1,4 @@
-/** Asks a member for all that it has, on every route that reads keys or derives something from them, and by DNS. */
+/** Requests all of a member's data, through DNS and through every route that reads keys or derives data from them. */
 import assert from 'node:assert'
 import { Resolver } from 'node:dns/promises'
 import { readFileSync } from 'node:fs'

@@ -1,8 +1,9 @@
 /**
- * An example of this repository as a new user has it: a copy of its own, its README's blocks as commands, muster on the PATH.
+ * Sets up one of this repository's examples as a new user would: a private copy, the README's code blocks as commands, and muster on the
+ * PATH.
  *
- * Owns: the copy, in which addresses and ports are free ones of this machine and the package's names lead to the sources; starting
- * blocks. Everything ends with the test. Asserts nothing.
+ * In the copy, addresses and ports are replaced by free local ones, and the package's names resolve to the sources. Everything stops when
+ * the test ends. Contains no assertions.
  */
 
 import { chmod, cp, readdir, readFile, writeFile } from 'node:fs/promises'

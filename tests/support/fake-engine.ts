@@ -1,7 +1,7 @@
 /**
- * A container engine on a socket of its own: containers that a test starts and ends, and the events of that.
+ * A fake container engine on its own socket. A test starts and stops containers, and the engine emits the matching events.
  *
- * Owns: the HTTP of Docker's API as far as the registrator asks. Asserts nothing.
+ * Implements the part of Docker's HTTP API that the registrator uses. Contains no assertions.
  */
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import { join } from 'node:path'

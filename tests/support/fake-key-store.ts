@@ -1,8 +1,7 @@
 /**
- * A store of keys in memory that fails as a test pleases, and tells what was asked of it.
+ * An in-memory key store that records its calls and fails on demand.
  *
- * Owns: keys, failures, the list of calls. TTLs run where a test wants it, by its clock; else it
- * removes a key to let it expire. Asserts nothing.
+ * TTLs run only if the test provides a clock. Otherwise the test removes a key to simulate its expiry. Contains no assertions.
  */
 import { crc32 } from 'node:zlib'
 import type { KeyStore } from '../../src/agents/register/ports.ts'

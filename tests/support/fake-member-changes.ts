@@ -1,5 +1,5 @@
 /**
- * The members of a cluster that a test says what becomes of: it notes what was asked, and answers as told.
+ * A fake for membership changes. It records each request, and returns the result that the test has set.
  */
 import type { Authorize, MemberChangesPort, MembershipChangeResult } from '../../src/http/ports.ts'
 

@@ -1,6 +1,6 @@
 /**
- * A member of one, without log or disk: the true state machine behind the port of the HTTP layer, which applies what is
- * proposed at once (or when told to), with clocks that only move by hand.
+ * A fake single member without a log or a disk: the real state machine behind the interface that the HTTP layer uses. It applies proposals
+ * immediately or on demand, and its clocks advance only manually.
  */
 import { ErrorCode, type MemberJson, type StoreStatsJson } from '../../src/api.ts'
 import type {

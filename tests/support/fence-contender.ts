@@ -1,8 +1,9 @@
 /**
- * A program for tests: many contenders for a few locks, or candidates of one election, who tell a ledger when they hold what.
+ * A test program that runs many contenders for a few locks, or many candidates in one election. Each reports to a ledger when it holds a
+ * lock or the leadership.
  *
- * Arguments: `lock` or `election`, client URLs with commas, the ledger's port, the TTL in seconds, how many contend for each of
- * how many resources. It runs until it is killed.
+ * Arguments: `lock` or `election`, comma-separated client URLs, the ledger's port, the TTL in seconds, the number of contenders per
+ * resource, and the number of resources. It runs until it is killed.
  */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'

@@ -1,8 +1,9 @@
 /**
- * What locks and leaderships protect in tests: resources that take no smaller token than they have seen, and keep an account.
+ * The resources that locks and leaderships protect in tests. A resource rejects a fencing token lower than one it has already seen, and
+ * records every access.
  *
- * Owns: the account, and what in it must not be. Processes speak to it over TCP, a JSON object a line, an answer a line. Asserts
- * nothing.
+ * The ledger finds violations in those records. Processes connect over TCP and send one JSON object per line, and get one response per
+ * line. Contains no assertions.
  */
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 

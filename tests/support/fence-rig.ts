@@ -1,7 +1,7 @@
 /**
- * A three-member cluster behind wires that can be cut, processes that contend, a ledger, and one fault after the other.
+ * A three-member cluster with links that can be cut, contending processes, a ledger, and a sequence of faults.
  *
- * Owns: starting all that for one test, drawing faults by a seed, healing. Asserts nothing.
+ * Starts all of these for one test, picks faults from a seed, and heals them. Contains no assertions.
  */
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'

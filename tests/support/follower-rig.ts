@@ -1,7 +1,7 @@
 /**
- * A follower between a fake engine and a store in memory.
+ * Connects the registrator's container watcher to a fake container engine and an in-memory store, and closes them afterwards.
  *
- * Owns: putting them together, closing them. Asserts nothing.
+ * Contains no assertions.
  */
 import { onTestFinished } from 'vitest'
 import { SILENT } from '../../src/agents/log.ts'

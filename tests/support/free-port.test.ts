@@ -1,10 +1,10 @@
-/** Test files run in several processes at once, and must never plan members on the same port. */
+/** Test files run in several processes at once, and must never assign the same port to two members. */
 import { expect, test } from 'vitest'
 import { NODE } from './child.ts'
 import { freePort, isFree } from './free-port.ts'
 import { startChild } from './scratch.ts'
 
-test('another process cannot have a port that was handed out, although nobody listens there', async () => {
+test('another process cannot claim an allocated port, even though nothing listens on it yet', async () => {
   const port = await freePort()
   expect(await isFree(port)).toBe(true)
   const module = JSON.stringify(new URL('./free-port.ts', import.meta.url))

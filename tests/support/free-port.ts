@@ -1,11 +1,12 @@
 /**
- * Ports of loopback for servers that come back on the same port, or are dialled after they have stopped.
+ * Allocates loopback ports for servers that restart on the same port, or that are dialled after they have stopped.
  *
- * Owns: finding one that is free now, and keeping other tests off it. They lie below the range from which the system takes the ports of
- * outgoing connections: there, while a member is down, somebody's outgoing connection could take its port, or a redial could connect to itself.
+ * Finds a free port and keeps other tests from using it. The ports are below the ephemeral range. In that range, an outgoing connection
+ * could take the port of a stopped member, or a redial could connect to itself.
  *
- * A port looks free before its member has started and while it is down, and test files run in several processes. So each port has a twin, and
- * the process that listens at the twin owns the port. The system ends that claim with the process.
+ * A port appears free before its member starts and while the member is down, and test files run in several processes. Each port therefore
+ * has a paired lock port, and the process that listens on the lock port owns it. The operating system releases that claim when the process
+ * exits.
  */
 import { randomInt } from 'node:crypto'
 import { createServer, type Server } from 'node:net'

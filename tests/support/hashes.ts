@@ -1,4 +1,7 @@
-/** A real password hash takes a tenth of a second. So hashes are cheap in tests and in their children, unless a file asks for real ones. */
+/**
+ * A real password hash takes a tenth of a second. Tests and their child processes therefore use cheap hashes, unless a test file requests
+ * real ones.
+ */
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'

@@ -1,5 +1,5 @@
 /**
- * The HTTP server on a fake member, on a free port of loopback.
+ * Starts the HTTP server with a fake member, on a free loopback port.
  */
 import { HttpServer, type HttpServerOptions } from '../../src/http/server.ts'
 import { FakeMember } from './fake-member.ts'

@@ -1,4 +1,4 @@
-/** A cluster from `muster init`, on free ports of loopback, in a shell where the tool is its administrator. */
+/** Starts a cluster created by `muster init` on free loopback ports, with a shell in which the CLI has administrator access. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { onTestFailed, onTestFinished } from 'vitest'

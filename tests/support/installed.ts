@@ -1,4 +1,4 @@
-/** Whether a program of somebody else is there, also among those for root. */
+/** Checks whether a third-party program is installed, including in the directories of root's programs. */
 import { execFileSync, spawnSync } from 'node:child_process'
 
 export function isInstalled(program: string): boolean {

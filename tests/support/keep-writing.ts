@@ -1,4 +1,4 @@
-/** A steady load of writes through the library, for tests that restart members. */
+/** Generates a steady write load through the client library, for tests that restart members. */
 import { expect, onTestFinished } from 'vitest'
 import { eventually } from './eventually.ts'
 

@@ -1,4 +1,4 @@
-/** Legal writes that cost a member as much memory or time as they can, for `memory-trial.ts`. */
+/** Valid writes that cost a member as much memory or time as possible, for `memory-trial.ts`. */
 import { SEED } from './search.ts'
 
 export const AS_ROOT = `Basic ${btoa('root:r')}`

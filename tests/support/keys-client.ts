@@ -1,7 +1,7 @@
 /**
- * A small, plain client of the keys API for tests: one undici agent, no retries, nothing hidden.
+ * A minimal client of the keys API for tests, with one undici agent, no retries and no implicit behaviour.
  *
- * Owns: requests and the taking apart of answers. Leaves to others: what an answer should be.
+ * Sends requests and parses responses. The tests check the responses.
  */
 import { Agent, request } from 'undici'
 import type { NodeJson } from '../../src/client/keys/node.ts'

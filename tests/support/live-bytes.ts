@@ -1,7 +1,9 @@
 /**
- * Memory that is in use once all garbage is collected: what a leak adds to, and what the collector's pace says nothing about.
+ * Measures the memory in use after a full garbage collection. A leak increases this value, and the timing of the collector does not affect
+ * it.
  *
- * Resident memory is no such measure: on an unloaded heap it rises for dozens of rounds of equal work, and swings by 50 MiB after.
+ * Resident memory is not a usable measure. On a lightly loaded heap it rises for dozens of rounds of equal work, and then fluctuates by 50
+ * MiB.
  */
 import { Session } from 'node:inspector/promises'
 import type { Child } from './child.ts'

@@ -1,7 +1,7 @@
 /**
- * Rounds of contended locks under faults, for the short test and the long one.
+ * Runs rounds of lock contention under faults, for both the short test and the long test.
  *
- * Owns: how many contend, which faults come and how often. Asserts nothing.
+ * Sets the number of contenders, and the kinds and frequency of faults. Contains no assertions.
  */
 
 import { eventually } from './eventually.ts'

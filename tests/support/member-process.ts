@@ -1,7 +1,7 @@
 /**
- * One member as a real process: `musterd` under the pinned Node.js on free ports of loopback.
+ * One member as a real process: `musterd` under the pinned Node.js, on free loopback ports.
  *
- * Owns: its command line, its lives (a member can be killed and started again on its data), and all its output.
+ * Builds its command line and collects all of its output. The member can be killed and restarted on the same data.
  */
 
 import { join } from 'node:path'

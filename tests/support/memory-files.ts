@@ -1,8 +1,8 @@
 /**
- * The `Files` port in memory, which keeps the least that the port promises.
+ * An in-memory implementation of `Files` that provides only the minimum guarantees of that interface.
  *
- * Owns: what a power cut does. Of an append that is under way any sectors may be there. A batch of a table is there whole or not at all.
- * Removed files may come back, and the mark may lag. Leaves to its user when a sync ends.
+ * Simulates power cuts. Any subset of the sectors of an append in progress may survive. A database batch survives completely or not at all.
+ * Removed files may reappear, and the sync mark may lag. The caller decides when a sync completes.
  */
 import { ANY_KEY_LOST, dataDamaged } from '../../src/disk/errors.ts'
 import type { AppendFile, CheckpointDb, Files } from '../../src/disk/files.ts'

@@ -1,8 +1,9 @@
 /**
- * The worst that can happen to the memory of three members: filled from all sides at once, then asked on every route, then a snapshot onto a full
- * store, then a restart.
+ * A worst-case memory test for three members: fills them through all members at once, queries every route, installs a snapshot onto a full
+ * store, and restarts.
  *
- * Owns: the steps and what they measure. A step that fails throws. `tests/e2e/process/memory.test.ts` runs it small, `bench/memory-limit.ts` at full size.
+ * Defines the steps and their measurements. A failed step throws. `tests/e2e/process/memory.test.ts` runs it at a small size, and
+ * `bench/memory-limit.ts` at full size.
  */
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'

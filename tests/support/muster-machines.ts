@@ -1,8 +1,8 @@
 /**
- * Machines with musterd as a service, as the Debian package sets it up: each has its own `/etc/default/musterd` and `/var/lib/musterd`,
- * the commands of this repository, and a `systemctl` that knows one service.
+ * Fake machines with musterd installed as a service, as the Debian package sets it up. Each has its own `/etc/default/musterd` and
+ * `/var/lib/musterd`, the commands of this repository, and a `systemctl` that supports one service.
  *
- * Owns: the folders that stand for machines, and their ends. Asserts nothing.
+ * Creates and cleans up the directories that represent the machines. Contains no assertions.
  */
 
 import { mkdir, readFile, writeFile } from 'node:fs/promises'

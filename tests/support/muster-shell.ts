@@ -1,4 +1,4 @@
-/** A shell in an empty folder, in which `muster` is the tool and asks one member. */
+/** A shell in an empty directory, in which `muster` runs the CLI against one member. */
 import { type Child, NODE } from './child.ts'
 import { MUSTER } from './commands.ts'
 import { scratchDir, startChild } from './scratch.ts'

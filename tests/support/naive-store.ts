@@ -1,7 +1,7 @@
 /**
- * The keyspace again, as simply as can be: a flat map from path to node, written from etcd's behaviour alone.
+ * A minimal reference model of the keyspace: a flat map from path to node, based only on etcd's behaviour.
  *
- * Owns: a second opinion on every outcome, event and listing. Slow on purpose; shares nothing with the store but shapes.
+ * It independently computes every outcome, event and listing. It is deliberately slow, and shares only data types with the real store.
  */
 import type { Command, CompareAndSwapCommand, Ttl } from '../../src/store/commands/command.ts'
 import type { Outcome } from '../../src/store/commands/outcome.ts'

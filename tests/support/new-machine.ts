@@ -1,7 +1,7 @@
 /**
- * A fresh clone on a machine that has Node.js 20 and npm 10, and no more: not even libatomic, which a slim Debian lacks.
+ * A fresh clone on a simulated machine that has only Node.js 20 and npm 10. It does not even have libatomic, which a slim Debian lacks.
  *
- * Owns: the clone, and the environment of commands that run in it. What they install globally goes into a scratch directory.
+ * Creates the clone and the environment for commands that run in it. Global installs go into a scratch directory.
  */
 import { execFileSync } from 'node:child_process'
 import { mkdir, symlink, writeFile } from 'node:fs/promises'

@@ -1,7 +1,8 @@
 /**
- * Bytes of all kinds for an HTTP port: soups of pieces, and requests that are nearly right, cut, repeated, oversized.
+ * Generates malformed input for an HTTP port: random mixes of fragments, and requests that are almost valid, truncated, repeated or
+ * oversized.
  *
- * Owns: what is drawn. Leaves to others: sending it, and what may come back.
+ * The tests send the input and check the responses.
  */
 import { Prng } from '../sim/prng.ts'
 

@@ -1,7 +1,7 @@
 /**
- * A server that answers in whatever way a test wants, and clients of it.
+ * A mock server whose responses the test controls, and clients for it.
  *
- * Owns: starting and ending both with the test. Asserts nothing.
+ * Starts both, and stops them when the test ends. Contains no assertions.
  */
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'

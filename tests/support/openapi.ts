@@ -1,7 +1,7 @@
 /**
- * docs/openapi.yaml as tests read it: its operations, and where a request or its answer departs from them.
+ * Loads the operations of docs/openapi.yaml, and reports where a request or its response deviates from them.
  *
- * The document lets objects gain fields, as clients must. Here a field that it does not describe is a fault. Asserts nothing.
+ * The document allows objects to gain fields, as clients must. Here, an undocumented field counts as a violation. Contains no assertions.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

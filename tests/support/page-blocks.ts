@@ -1,7 +1,7 @@
 /**
- * Pages for users, taken by their word: blocks of commands, and what addresses in them become where a test runs them.
+ * Extracts the command blocks from user documentation, and maps the addresses in them to those that a test uses.
  *
- * Asserts nothing.
+ * Contains no assertions.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,7 +1,7 @@
 /**
- * The programs of a page: its `ts` blocks as files that can be compiled and run.
+ * Extracts the `ts` blocks of a documentation page into files that can be compiled and run.
  *
- * Owns: taking them out of the page, and pointing their imports and addresses to where a test has them. Asserts nothing.
+ * Rewrites their imports and addresses for the test environment. Contains no assertions.
  */
 import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'

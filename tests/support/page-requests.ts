@@ -1,7 +1,7 @@
 /**
- * The curl lines of an API page: finding them, running them, and bringing their answers into the form that the page shows.
+ * Finds and runs the curl commands of an API documentation page, and converts their responses to the form that the page shows.
  *
- * Owns: what may differ between the page and a run, which is ids, addresses, times and measurements. Asserts nothing.
+ * Ids, addresses, times and measurements may differ between the page and a run. Contains no assertions.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

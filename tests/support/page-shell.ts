@@ -1,8 +1,8 @@
 /**
- * A page of docs/ as a new user follows it: a folder with the files that it shows, and a shell in which its commands run.
+ * Runs a page of docs/ as a new user would: in a directory with the files that the page shows, and a shell for its commands.
  *
- * Owns: `muster` and `musterd` on the PATH; free ports and this machine in the place of the page's addresses.
- * Everything ends with the test. Asserts nothing but that the page has as many blocks of commands as the test runs.
+ * Puts `muster` and `musterd` on the PATH, and replaces the page's addresses with free ports on this machine. Everything stops when the
+ * test ends. The only assertion is that the page has as many command blocks as the test runs.
  */
 
 import { chmod, mkdir, writeFile } from 'node:fs/promises'

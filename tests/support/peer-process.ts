@@ -1,6 +1,6 @@
 /**
- * A process in which two members connect, send a snapshot and close. It ends by itself only if nothing of them is left:
- * every limit in milliseconds that could end it otherwise is ten minutes.
+ * A process in which two members connect, send a snapshot and close. It exits on its own only if they leak no handles, because every
+ * timeout that could otherwise end it is set to ten minutes.
  */
 import { eventually } from './eventually.ts'
 import { chunkSource, installSnapshot, TestMember } from './peer-members.ts'

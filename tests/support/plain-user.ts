@@ -1,4 +1,4 @@
-/** For tests of file permissions, which do not bind root. */
+/** Runs code as an unprivileged user, for tests of file permissions, which do not apply to root. */
 import { execFileSync } from 'node:child_process'
 
 const NOBODY = 65_534

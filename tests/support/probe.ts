@@ -1,7 +1,7 @@
 /**
- * Asks a member the same small question again and again, to see whether it ever stops answering.
+ * Repeatedly sends a member the same small request, to detect whether it ever stops responding.
  *
- * Owns: the asking and how long the member computed while a question waited. That is CPU time, so a busy machine is not taken for a stall.
+ * Measures the CPU time that the member used while a request was waiting, so a busy machine is not mistaken for a stall.
  */
 import { readFileSync } from 'node:fs'
 import { setTimeout as wait } from 'node:timers/promises'

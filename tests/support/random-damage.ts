@@ -1,8 +1,8 @@
 /**
- * Damage to the files of a data directory: what disks, crashes and partial restores leave behind.
+ * Corrupts the files of a data directory as faulty disks, crashes and partial restores do.
  *
- * Owns: the kinds of files and of harm, and drawing them from a seed. Files are changed in place, so a member that has them open is hit
- * too. Leaves to others: whose files, and what has to come of it.
+ * Defines the kinds of files and of corruption, and picks them from a seed. Files are changed in place, so a member that has them open is
+ * affected too. The caller chooses the directory and checks the result.
  */
 import { createHash } from 'node:crypto'
 import { open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises'

@@ -1,7 +1,7 @@
 /**
- * HTTP as bytes: what is sent is written down by the test, what comes back is kept as it came.
+ * HTTP as raw bytes. The test specifies the exact bytes to send, and the received bytes are kept unchanged.
  *
- * Text is Latin-1 throughout: one character per byte. A wait that lasts too long fails with what was received.
+ * All text is Latin-1, with one character per byte. A wait that times out fails with the data received so far.
  */
 import { once } from 'node:events'
 import { createConnection, type Socket } from 'node:net'

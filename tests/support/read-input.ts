@@ -1,4 +1,4 @@
-/** `node tests/support/read-input.ts KIND FILE`: reads the file as its command does, and prints "accepted" or the refusal. */
+/** `node tests/support/read-input.ts KIND FILE`: reads the file as the matching command does, and prints "accepted" or the error. */
 import { encodeParams } from '../../bin/muster/etcdctl/go-url.ts'
 import { parseAccessFile } from '../../bin/muster/users/access-file.ts'
 import { readSource } from '../../src/agents/apply/source.ts'

@@ -1,4 +1,4 @@
-/** The real Consul, alone on loopback, to compare answers with. It ends with the test. */
+/** Runs a real single-node Consul on loopback, for comparing responses. It stops when the test ends. */
 import { askConsul } from './consul-rig.ts'
 import { eventually } from './eventually.ts'
 import { freePort } from './free-port.ts'

@@ -1,7 +1,8 @@
 /**
- * Hundreds of instances that one agent keeps announced on three members, of which one can be cut off.
+ * One agent that keeps hundreds of instances registered in a three-member cluster, in which one member can be partitioned.
  *
- * Owns: the members, the wire to the third, the agent, the faults, and a list of every removal that a watcher saw. Asserts nothing.
+ * Manages the members, the link to the third member, the agent and the faults, and lists every removal that a watcher saw. Contains no
+ * assertions.
  */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

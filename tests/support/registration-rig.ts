@@ -1,7 +1,7 @@
 /**
- * One registration on a store in memory, and what it says.
+ * Sets up one registration on an in-memory store, records its messages, and closes it afterwards.
  *
- * Owns: putting it together, closing it. Asserts nothing.
+ * Contains no assertions.
  */
 
 import { onTestFinished } from 'vitest'

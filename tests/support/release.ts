@@ -1,4 +1,4 @@
-/** The commands of a release, from the history of this repository, on the dependencies of its own lock file. */
+/** Provides the commands of an earlier release from this repository's history, with the dependencies from that release's lock file. */
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { rename } from 'node:fs/promises'

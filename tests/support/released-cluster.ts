@@ -1,4 +1,4 @@
-/** A running cluster from `muster init` of the last release, with TLS and tokens. Each member can change its release. */
+/** A running cluster created by `muster init` of the last release, with TLS and tokens. Each member can be switched to another release. */
 import { onTestFailed } from 'vitest'
 import { eventually } from './eventually.ts'
 import { initCluster, released, stop } from './init-cluster.ts'

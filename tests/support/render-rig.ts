@@ -1,7 +1,7 @@
 /**
- * A directory of templates, a member in this process behind a wire that can be cut, and an agent that follows it.
+ * A directory of templates, an in-process member behind a link that can be cut, and a render agent that watches the member.
  *
- * Owns: the directory, the log, starting and ending with the test. Asserts nothing.
+ * Creates the directory, records the log, and stops everything when the test ends. Contains no assertions.
  */
 
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'

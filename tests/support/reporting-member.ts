@@ -1,5 +1,5 @@
 /**
- * A peer port that tells of its member, and servers that answer otherwise than they should. They end with the running test.
+ * A peer port that serves its member's report, and servers that respond incorrectly. They stop when the current test ends.
  */
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'

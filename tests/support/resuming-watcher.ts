@@ -1,7 +1,7 @@
 /**
- * A watcher that survives what happens to members: it resumes with the `waitIndex` after the last event it saw.
+ * A watcher that survives member failures by resuming with the `waitIndex` after the last event that it received.
  *
- * Owns: the loop and the list of events in the order of arrival. Leaves to others: what should have arrived.
+ * Records the events in order of arrival. The tests check which events should have arrived.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { Agent, request } from 'undici'

@@ -1,4 +1,7 @@
-/** Real copies of one group, whose program says which value it got, and exits if that is `fatal`. Everything ends with the test. */
+/**
+ * Runs real instances of one rollout group. Their program reports the value that it received, and exits if the value is `fatal`. Everything
+ * stops when the test ends.
+ */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'

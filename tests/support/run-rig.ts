@@ -1,4 +1,4 @@
-/** Copies of one service under real supervisors. Their program is `witness-server.cjs`. Everything ends with the test. */
+/** Runs instances of one service under real supervisors. Their program is `witness-server.cjs`. Everything stops when the test ends. */
 import { join } from 'node:path'
 import { expect, onTestFailed } from 'vitest'
 import { allInstances } from '../../src/agents/register/permanent.ts'

@@ -1,4 +1,4 @@
-/** The bytes of a snapshot file, made of a store that a test filled. */
+/** Builds the bytes of a snapshot file from a store that a test has filled. */
 import { type SnapshotHeader, writeSnapshot } from '../../src/disk/backup/format.ts'
 import { sendState } from '../../src/store/saving/snapshot.ts'
 import { StoreRig } from './store-rig.ts'

@@ -1,7 +1,7 @@
 /**
- * The true storage over files in memory, for a store that has no replica around it.
+ * The real storage over in-memory files, for a store without a replica.
  *
- * Owns: a log without entries that begins where each checkpoint stands; snapshots as chunks. Asserts nothing.
+ * Its log has no entries, and starts at the index of each checkpoint. Also provides snapshots as chunks. Contains no assertions.
  */
 import assert from 'node:assert'
 import { setImmediate as nextTurn } from 'node:timers/promises'

@@ -1,7 +1,7 @@
 /**
- * What a test makes and has to leave behind clean: folders, processes, agents.
+ * Creates resources that a test must clean up: directories, processes and agents.
  *
- * Owns: the order of clearing up, last made first, whether or not the test passed.
+ * Cleans them up in reverse order of creation, whether or not the test passed.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -1,5 +1,6 @@
 /**
- * Where random tests begin, and how much they try. Both are fixed, unless `.ci/soak` or somebody who replays it sets the variables.
+ * The seed and the number of cases for randomized tests. Both are fixed, unless `.ci/soak` or a developer replaying a failure sets the
+ * environment variables.
  */
 export const SEED = Number(process.env['TEST_SEED'] ?? 1)
 if (!Number.isSafeInteger(SEED)) throw new Error('TEST_SEED must be a whole number')

@@ -1,4 +1,4 @@
-/** A server with TLS that wants a token, as in production, and otherwise answers in whatever way a test wants. */
+/** A mock server that uses TLS and requires a token, as in production. The test controls its other responses. */
 import { once } from 'node:events'
 import { createServer } from 'node:https'
 import { onTestFinished } from 'vitest'

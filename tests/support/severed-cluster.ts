@@ -1,7 +1,7 @@
 /**
- * Three members of which the third can be cut off from the others while clients still reach it.
+ * A three-member cluster whose third member can be partitioned from the others while clients can still reach it.
  *
- * Owns: the members and the wire between. Asserts nothing.
+ * Manages the members and the link between them. Contains no assertions.
  */
 import { onTestFailed, onTestFinished } from 'vitest'
 import { Cluster } from './cluster.ts'

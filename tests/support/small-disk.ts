@@ -1,4 +1,4 @@
-/** A small disk of its own for a member, which outlasts the member's processes. Needs root. */
+/** Mounts a small dedicated disk for a member, which persists across the member's restarts. Requires root. */
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, statfsSync, writeFileSync } from 'node:fs'
 import { onTestFinished } from 'vitest'

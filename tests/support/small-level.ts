@@ -1,4 +1,4 @@
-/** A LevelDB with the smallest buffers that it takes, so that little data fill many tables on many levels. */
+/** Opens a LevelDB with the smallest buffers that it accepts, so that a little data fills many tables on many levels. */
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import type { LevelDb } from '../../src/disk/leveldb/checkpoint-db.ts'

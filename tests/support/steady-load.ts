@@ -1,7 +1,7 @@
 /**
- * Clients that ask a web server again and again, each request on a connection of its own, and write down what came of it.
+ * Clients that repeatedly send requests to a web server, each on a new connection, and record the results.
  *
- * Owns: the load and its book. Ends with the test. Asserts nothing.
+ * They stop when the test ends. Contains no assertions.
  */
 import { request } from 'node:http'
 import { setTimeout as wait } from 'node:timers/promises'

@@ -1,7 +1,7 @@
 /**
- * Random commands on a small tree, so that they meet each other often.
+ * Generates random commands on a small key tree, so that they often touch the same keys.
  *
- * Owns: which commands, with which odds. A step is plain data, so that a failing run shrinks to a handful of steps.
+ * Defines the commands and their probabilities. A step is plain data, so a failing run shrinks to a few steps.
  */
 import fc from 'fast-check'
 import type { Command, Ttl } from '../../src/store/commands/command.ts'

@@ -1,7 +1,7 @@
 /**
- * A state machine that is fed commands, with entries made up on the way.
+ * Applies commands to a state machine, wrapping each in a generated log entry.
  *
- * Owns: short forms of commands, numbering of entries, a clock that the test moves.
+ * Provides shorthand for commands, numbers the entries, and has a clock that the test advances.
  */
 import type { Command, CompareAndSwapCommand, PrevIndex, Ttl } from '../../src/store/commands/command.ts'
 import { decodeCommand, encodeCommand } from '../../src/store/commands/command-codec.ts'

@@ -1,7 +1,7 @@
 /**
- * Servers of the v2 API for tests that should hold for any: a member in this process, and a real etcd where one is installed.
+ * Servers for tests that must pass on any v2 API server: an in-process member, and a real etcd if one is installed.
  *
- * Owns: starting one for the tests of a block. Asserts nothing.
+ * Starts one server for each `describe` block. Contains no assertions.
  */
 import { afterAll, beforeAll, describe, onTestFinished } from 'vitest'
 import { MusterClient } from '../../src/client/client.ts'

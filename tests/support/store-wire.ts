@@ -1,7 +1,7 @@
 /**
- * A store in this process behind a wire that can be cut, and clients on both sides of it.
+ * An in-process store behind a link that can be cut, with clients on both sides of the link.
  *
- * Owns: starting them and ending them with the test. Asserts nothing.
+ * Starts them, and stops them when the test ends. Contains no assertions.
  */
 import { onTestFinished } from 'vitest'
 import type { MusterClient } from '../../src/client/client.ts'

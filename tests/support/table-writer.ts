@@ -1,10 +1,10 @@
 /**
- * A process that writes a random history into a LevelDB, and then kills itself, whatever LevelDB is merging.
+ * A process that makes random writes to a LevelDB and then kills itself, even during a compaction.
  *
- *     node tests/support/table-writer.ts DIRECTORY SEED
+ * Usage: `node tests/support/table-writer.ts DIRECTORY SEED`
  *
- * Owns: histories that lead to every kind of table: keys that are written again and deleted, versions that a snapshot keeps, small buffers,
- * ranges that are merged down to the last level. Nothing is synced: of a killed process the system writes what it was given.
+ * The writes produce every kind of table: overwritten and deleted keys, versions kept by a snapshot, small buffers, and ranges compacted
+ * down to the last level. Nothing is synced, because the operating system still writes out the data of a killed process.
  */
 import { createHash } from 'node:crypto'
 import fc from 'fast-check'

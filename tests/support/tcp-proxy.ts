@@ -1,4 +1,4 @@
-/** A wire between two members that a test can cut, stall or take away. */
+/** A TCP proxy between two members that a test can cut, stall or remove. */
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { freePort } from './free-port.ts'
 

@@ -1,7 +1,7 @@
 /**
- * A command on a terminal of its own, by `script` of util-linux: what it shows there, and keys that are typed.
+ * Runs a command in its own pseudo-terminal, using `script` from util-linux. Captures the output and sends keystrokes.
  *
- * Owns: one process. Asserts nothing.
+ * Contains no assertions.
  */
 import { execFileSync } from 'node:child_process'
 import type { Child } from './child.ts'

@@ -1,7 +1,8 @@
 /**
- * One side of TLS under test: its settings, its log, servers that say who asked, and clients that say what became of them.
+ * One side of a TLS connection under test: its settings, its log, servers that report the client's identity, and clients that report their
+ * result.
  *
- * Asserts nothing. Everything opened is closed when the running test is over.
+ * Contains no assertions. Everything is closed when the current test ends.
  */
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'

@@ -1,7 +1,7 @@
 /**
- * `muster import` and `muster export` as processes, and the servers between which they go.
+ * Runs `muster import` and `muster export` as processes, along with their source and target servers.
  *
- * Owns: starting all of it for one test, and ending it with that. Asserts nothing.
+ * Starts them for one test, and stops them when it ends. Contains no assertions.
  */
 import { onTestFinished } from 'vitest'
 import type { MovedIndex } from '../../src/agents/transfer/store-index.ts'

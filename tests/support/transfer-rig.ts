@@ -1,5 +1,5 @@
 /**
- * One member in memory behind the true HTTP server, as the target of a transfer, and trees that a test writes down.
+ * An in-memory member behind the real HTTP server, as the target of a transfer, and helpers for defining key trees in a test.
  */
 import { onTestFinished } from 'vitest'
 import { CutOver } from '../../src/agents/transfer/cut-over.ts'

@@ -1,7 +1,7 @@
 /**
- * Whole trees of real servers, for tests of moving keys: filling, changing, reading them as plain maps.
+ * Helpers for tests that move keys between real servers: they fill and change whole key trees, and read them as plain maps.
  *
- * Owns: the ways to look at a tree that have nothing to do with the code under test. Asserts nothing.
+ * They read a tree independently of the code under test. Contains no assertions.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { NodeJson } from '../../src/client/keys/node.ts'

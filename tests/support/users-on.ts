@@ -1,7 +1,7 @@
 /**
- * An embedded member with users on, and a user who may touch a part of the tree only.
+ * Starts an embedded member with authentication enabled, and a user who can access only part of the key tree.
  *
- * Owns: making the users and turning auth on. Asserts nothing.
+ * Contains no assertions.
  */
 import { onTestFinished } from 'vitest'
 import { MusterClient } from '../../src/entry/client.ts'

@@ -1,5 +1,5 @@
 /**
- * Watches that note what they hear.
+ * Watches that record the events they receive.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits } from '../../src/store/options.ts'

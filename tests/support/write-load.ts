@@ -1,7 +1,7 @@
 /**
- * A load of writes through all members, and a record of what became of each.
+ * Generates a write load through all members, and records the outcome of each write.
  *
- * Owns: the writers and the sorting of answers into fates. Leaves to others: what fate a write may have.
+ * Runs the writers, and classifies each response as an outcome. The tests decide which outcomes are allowed.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { isRefused, type KeysClient } from './keys-client.ts'

@@ -1,4 +1,4 @@
-/** The reference of the tool is current and complete. */
+/** Checks that the CLI reference is current and complete. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -8,11 +8,11 @@ import { listFiles, ROOT } from './sources.ts'
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
 const PAGE = read('docs/commands.md')
 
-test('docs/commands.md is what the commands declare', async () => {
+test('docs/commands.md matches the command definitions', async () => {
   expect(PAGE === (await renderCommandsPage()), 'run `npm run fix`').toBe(true)
 })
 
-test('docs/commands.md lists every variable that the commands read', () => {
+test('docs/commands.md lists every environment variable that the commands read', () => {
   const source = [...listFiles('bin/muster'), ...listFiles('src/agents')].map(read).join('\n')
   const found = (pattern: RegExp) => [...source.matchAll(pattern)].map(([, name]) => name)
   const names = [

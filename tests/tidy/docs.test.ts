@@ -1,4 +1,4 @@
-/** What users look up is written down: every option and every error code. */
+/** Checks that the reference documentation covers every option and every error code. */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -27,15 +27,15 @@ function codesInSources(): ReadonlySet<string> {
   return codes
 }
 
-test('docs/options.md is what the table of options says', () => {
+test('docs/options.md matches the option definitions', () => {
   expect(read('docs/options.md') === renderOptionsPage(), 'run `npm run fix`').toBe(true)
 })
 
-test('docs/openapi.yaml is what the schemas of the routes say', async () => {
+test('docs/openapi.yaml matches the route schemas', async () => {
   expect(parse(read('docs/openapi.yaml')), 'run `npm run fix`').toEqual(parse(await renderOpenApi()))
 })
 
-test('every error code is explained in docs/errors.md, and no other', () => {
+test('docs/errors.md documents exactly the error codes in the sources', () => {
   const documented = [...read('docs/errors.md').matchAll(/^### `(MUSTER_[A-Z_]+)`$/gm)].map((match) => match[1])
   expect(documented.toSorted(), 'explain each code under a heading of its own').toEqual([...codesInSources()].sort())
 })
@@ -53,7 +53,7 @@ function wordsOfSources(): string {
   return words.join('')
 }
 
-test('docs/errors.md shows messages as they appear', () => {
+test('the messages quoted in docs/errors.md occur in the sources', () => {
   const words = wordsOfSources()
   const shown = [...read('docs/errors.md').matchAll(/^> (.*)$/gm)].map(([, message = '']) => message)
   expect(shown.length).toBeGreaterThan(50)
@@ -72,7 +72,7 @@ function documents(): readonly string[] {
   return names.map((name) => `docs/${name}`)
 }
 
-test('the index lists every page, and each page of its two paths leads to the next', () => {
+test('the docs index lists every page, and each page in its two reading lists links to the next', () => {
   const index = 'docs/README.md'
   expect(linksOf('README.md')).toContain(index)
   expect(documents().filter((page) => page !== index && !linksOf(index).includes(page))).toEqual([])
@@ -84,7 +84,7 @@ test('the index lists every page, and each page of its two paths leads to the ne
   }
 })
 
-test('each release in the changelog has its groups in order', () => {
+test('each release in the changelog has its sections in the standard order', () => {
   const groups = ['Security', 'Fixed', 'Added', 'Changed']
   for (const release of read('CHANGELOG.md').split(/^## /m).slice(1)) {
     const found = [...release.matchAll(/^### (?!Before you upgrade|What 1\.0 keeps)(.*)/gm)].map(([, name]) => name)
@@ -93,7 +93,7 @@ test('each release in the changelog has its groups in order', () => {
   }
 })
 
-test('links between the pages of this repository lead somewhere', () => {
+test('links between documentation pages point to existing files', () => {
   const pages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'COMPATIBILITY.md', ...documents()]
   const broken = pages.flatMap((page) => {
     const missing = linksOf(page).filter((path) => !existsSync(join(ROOT, path)))
@@ -113,7 +113,7 @@ test('every source file that ARCHITECTURE.md or a DESIGN.md names exists', () =>
   expect(wrong, 'say where it is now').toEqual([])
 })
 
-test('links to a heading find it', () => {
+test('links to a heading point to an existing anchor', () => {
   const pages = ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'COMPATIBILITY.md', 'bench/README.md', ...documents()]
   const anchorOf = (heading: string) =>
     heading
@@ -137,7 +137,7 @@ test('links to a heading find it', () => {
   ).toEqual([])
 })
 
-test('what the pages in the package link to is in the package', () => {
+test('documentation in the npm package links only to files in the package', () => {
   const { files } = JSON.parse(read('package.json')) as { readonly files: readonly string[] }
   const isPacked = (path: string) => files.some((file) => path === file || path.startsWith(`${file}/`))
   const pages = ['README.md', 'CHANGELOG.md', 'COMPATIBILITY.md', ...documents()]

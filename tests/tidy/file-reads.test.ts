@@ -1,4 +1,7 @@
-/** What users hand in is read by src/platform/text-file.ts, which has a limit. A wrong path may name a disk image, or /dev/zero. */
+/**
+ * Checks that user-supplied files are read through src/platform/text-file.ts, which has a size limit. A wrong path may name a disk image or
+ * /dev/zero.
+ */
 import { expect, test } from 'vitest'
 import { parse, sources } from './sources.ts'
 
@@ -35,7 +38,7 @@ const readsFiles = ({ imports, text }) =>
       specifier.startsWith('node:fs') && names.some((name) => READS.test(name) || name === 'fs'),
   )
 
-test('outside the storage engine, no other file reads a file or standard input', () => {
+test('outside the storage engine, only allowlisted modules read files or standard input', () => {
   const found = sources('src', 'bin').filter((file) => !file.path.startsWith('src/disk/') && readsFiles(file))
   expect(found.map(({ path }) => path).sort(), 'use readTextFile, readBytes or readBytesAsync').toEqual(
     Object.keys(ALLOWED).sort(),
@@ -47,6 +50,6 @@ test.each([
   "import fs from 'node:fs'",
   'await handle.readFile()',
   'await text(process.stdin)',
-])('%s is noticed', (text) => {
+])('detects a file read in: %s', (text) => {
   expect(readsFiles(parse('src/a.ts', text))).toBe(true)
 })

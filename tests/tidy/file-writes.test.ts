@@ -1,4 +1,4 @@
-/** Files are replaced by src/platform/replace-file.ts alone, so that syncs, modes, owners and symlinks follow one rule. */
+/** Checks that only src/platform/replace-file.ts replaces files, so that syncs, modes, owners and symlinks are handled consistently. */
 import { expect, test } from 'vitest'
 import { parse, sources } from './sources.ts'
 
@@ -31,7 +31,7 @@ const writesFiles = ({ imports, text }) =>
       specifier.startsWith('node:fs') && names.some((name) => WRITES.test(name) || name === 'fs'),
   )
 
-test('no other file renames or overwrites files', () => {
+test('only allowlisted modules rename or overwrite files', () => {
   const found = sources('src', 'bin').filter(writesFiles)
   expect(found.map(({ path }) => path).sort()).toEqual(Object.keys(ALLOWED).sort())
 })
@@ -41,6 +41,6 @@ test.each([
   "import fs from 'node:fs'",
   "await import('node:fs')",
   "await open(path, 'w')",
-])('%s is noticed', (text) => {
+])('detects a file write in: %s', (text) => {
   expect(writesFiles(parse('src/a.ts', text))).toBe(true)
 })

@@ -1,4 +1,4 @@
-/** Files are small, say what they are for, are used, and hold no leftovers. */
+/** Checks that source files are small, state their purpose, are used, and contain no leftover work markers. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -13,7 +13,7 @@ const LONG_FILES: Readonly<Record<string, string>> = {}
 const PRODUCT = ['src', 'bin'] as const
 const EVERYTHING = [...PRODUCT, 'tests', 'bench', 'scripts'] as const
 
-test('every file opens with a comment that says what it is for', () => {
+test('every file starts with a comment that states its purpose', () => {
   const bare = sources(...PRODUCT, 'bench', 'scripts')
     .filter(({ text }) => !/^(#!.*\n)?(\/\*\*[\s\S]{20,}?\*\/|\/\/ .{20,})/.test(text))
     .map(({ path }) => path)
@@ -29,7 +29,7 @@ test(`no file is longer than ${LINES_MAX} lines, and no test longer than ${TEST_
   expect(long, 'split it by behaviour, or list it in LONG_FILES with a reason').toEqual([])
 })
 
-test('nothing is left to do in the sources', () => {
+test('the sources contain no to-do markers', () => {
   const marks = new RegExp(`\\b(${['TO', 'FIX', 'XX'].join('|')})(DO|ME|X)\\b`)
   const left = sources(...EVERYTHING).flatMap(({ path, text }) => {
     return text.split('\n').flatMap((line, at) => (marks.test(line) ? [`${path}:${at + 1} ${line.trim()}`] : []))
@@ -84,7 +84,7 @@ test('every exported function, class and constant is imported somewhere', () => 
   expect(unused, 'make it private to its file, or remove it').toEqual([])
 })
 
-test('no test replaces or resets modules, which the next file would get too', () => {
+test('no test mocks or resets modules, which would leak into the next test file', () => {
   const found = sources('tests').filter(({ text }) => /\bvi\.(mock|doMock|resetModules)\(/.test(text))
   expect(
     found.map(({ path }) => path),
@@ -92,7 +92,7 @@ test('no test replaces or resets modules, which the next file would get too', ()
   ).toEqual([])
 })
 
-test('a test that counts fake timers has a process of its own', () => {
+test('a test file that counts fake timers runs in its own process', () => {
   const config = readFileSync(join(ROOT, 'vitest.config.ts'), 'utf8')
   const shared = sources('tests')
     .filter(({ path, text }) => /\bvi\.getTimerCount\(/.test(text) && !config.includes(`'${path}'`))
@@ -100,7 +100,7 @@ test('a test that counts fake timers has a process of its own', () => {
   expect(shared, 'list the file as ISOLATED in vitest.config.ts').toEqual([])
 })
 
-test('no test bounds the wall time, or draws a seed of its own', () => {
+test('no test asserts an upper limit on wall time or generates its own random seed', () => {
   const unsteady = /expect\((performance|Date)\.now\(\) - .*toBeLess|\b(seed|\w*SEED) = .*(random|Date\.now)/
   const found = sources('tests').filter(({ text }) => unsteady.test(text))
   expect(

@@ -1,4 +1,4 @@
-/** Imports go the way that the architecture says. */
+/** Checks that imports follow the dependency rules of the architecture. */
 import { expect, test } from 'vitest'
 import { IMPORT_EXCEPTIONS, IMPORT_ROWS, type ImportRow, LEVEL_FILES, NARROWER, RAFT_ORDER } from './layout.ts'
 import { type ImportOf, listFiles, type SourceFile, source, sources } from './sources.ts'
@@ -30,12 +30,12 @@ function breach(file: SourceFile, row: ImportRow, one: ImportOf): string | undef
   return row.packages.includes(name) ? undefined : `${file.path} imports the package ${name}`
 }
 
-test('every file in src/ and bin/ belongs to a row of the import table', () => {
+test('every file in src/ and bin/ is covered by an import rule', () => {
   const strangers = [...listFiles('src'), ...listFiles('bin')].filter((path) => rowOf(path) === undefined)
   expect(strangers, 'add a row to tests/tidy/layout.ts, or move the file to the folder it belongs to').toEqual([])
 })
 
-test('imports follow the table of who may import whom', () => {
+test('every import is allowed by the import rules', () => {
   const breaches = sources('src', 'bin').flatMap((file) => {
     const row = rowOf(file.path)
     if (row === undefined) return []
@@ -47,7 +47,7 @@ test('imports follow the table of who may import whom', () => {
   expect(breaches, 'invert the dependency with a port, or move the code to where it may be').toEqual([])
 })
 
-test.for(Object.entries(NARROWER))('%s imports less than its row allows', ([part, allowed]) => {
+test.for(Object.entries(NARROWER))('%s imports only from its own, stricter allowlist', ([part, allowed]) => {
   const files = sources('src').filter(({ path }) => isIn(path, part))
   const imported = files.flatMap(({ imports }) => imports.map(({ target, specifier }) => target ?? specifier))
   const ours = imported.filter((name) => /^(src\/|node:)/.test(name))
@@ -55,12 +55,12 @@ test.for(Object.entries(NARROWER))('%s imports less than its row allows', ([part
   expect(ours.filter((name) => ![part, ...allowed].some((start) => name.startsWith(start)))).toEqual([])
 })
 
-test('the import table has one row for each name in src/, and one for bin/', () => {
+test('there is one import rule for each top-level entry of src/, and one for bin/', () => {
   const tops = new Set(listFiles('src').map((path) => /^src\/[^/]+\/?/.exec(path)?.[0]))
   expect(IMPORT_ROWS.map(({ folder }) => folder).sort()).toEqual([...tops, 'bin/'].sort())
 })
 
-test('no files import each other in a circle, not even for types', () => {
+test('there are no import cycles, even for types', () => {
   const graph = new Map(
     sources('src', 'bin').map(({ path, imports }) => [path, imports.flatMap(({ target }) => target ?? [])]),
   )
@@ -76,7 +76,7 @@ test('no files import each other in a circle, not even for types', () => {
   expect(circles, 'move what both need into a file of its own').toEqual([])
 })
 
-test('agents import each other only where one is built on another', () => {
+test('agents import other agents only in the listed pairs', () => {
   const agentOf = (path = '') => /^src\/agents\/([^/]+)\//.exec(path)?.[1]
   const pairs = sources('src/agents').flatMap(({ path, imports }) => {
     const others = imports.flatMap(({ target }) => agentOf(target) ?? []).filter((other) => other !== agentOf(path))
@@ -93,14 +93,14 @@ test('agents import each other only where one is built on another', () => {
   ])
 })
 
-test('every exception of the import table is used', () => {
+test('every exception to the import rules is used', () => {
   const unused = IMPORT_EXCEPTIONS.filter(({ from, to }) => {
     return !sources('src', 'bin').some((file) => isIn(file.path, from) && file.imports.some((one) => one.target === to))
   })
   expect(unused.map(({ from, to }) => `${from} → ${to}`)).toEqual([])
 })
 
-test('inside raft/ each file imports only from columns to its left', () => {
+test('each file in raft/ imports only from lower layers of RAFT_ORDER', () => {
   const columns = new Map(RAFT_ORDER.flatMap((names, column) => names.map((name) => [`src/raft/${name}`, column])))
   const breaches = sources('src/raft').flatMap((file) => {
     const column = columns.get(file.path)
@@ -121,7 +121,7 @@ test('nothing in src/ or bin/ imports tests, benchmarks or scripts', () => {
   expect(outside).toEqual([])
 })
 
-test('no import leads to an index file or to a file that does not exist', () => {
+test('no import points to an index file or a missing file', () => {
   const wrong = sources('src', 'bin', 'tests', 'bench', 'scripts').flatMap((file) => {
     return file.imports
       .filter(({ target }) => target?.endsWith('.ts') && (target.endsWith('/index.ts') || !canRead(target)))

@@ -1,7 +1,7 @@
 /**
- * Who may import whom, as data: the table of the architecture, with every exception and its reason.
+ * The import rules of the architecture as data, with every exception and its reason.
  *
- * Owns: the rows. `imports.test.ts` enforces them and quotes the row that was broken.
+ * `imports.test.ts` enforces the rules, and quotes any rule that is violated.
  */
 
 /** One row. Entries are folders (`src/raft/`) or files; a folder may always import itself. */

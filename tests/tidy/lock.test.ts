@@ -1,4 +1,4 @@
-/** The lock file installs everywhere, and says nothing about where packages come from. */
+/** Checks that the lock file installs on every platform and contains no registry URLs. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -13,7 +13,7 @@ const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'u
   readonly packages: Readonly<Record<string, LockEntry>>
 }
 
-test('every optional package of every platform stands in the lock file', () => {
+test('the lock file lists the optional packages of every platform', () => {
   // npm leaves out those that could not be fetched where the file was written, and then refuses `npm ci` everywhere.
   const missing = Object.entries(packages).flatMap(([path, { optionalDependencies = {} }]) => {
     return Object.keys(optionalDependencies)
@@ -23,7 +23,7 @@ test('every optional package of every platform stands in the lock file', () => {
   expect(missing, 'add them with version, cpu and os, like their siblings').toEqual([])
 })
 
-test('no download address stands in the lock file', () => {
+test('the lock file contains no download URLs', () => {
   const addressed = Object.keys(packages).filter((path) => packages[path]?.resolved !== undefined)
   expect(addressed, 'install with omit-lockfile-registry-resolved=true, as .npmrc says').toEqual([])
 })

@@ -57,14 +57,14 @@ function isGlobal(node: AstNode, parent: AstNode | undefined): boolean {
   return !(/^(Property|PropertyDefinition|MethodDefinition)$/.test(parent.type) && parent['key'] === node)
 }
 
-test('pure folders take time, chance and the world only from their callers', () => {
+test('pure modules get time, randomness and I/O only from their callers', () => {
   const found = sources(...PURE_FOLDERS)
     .filter((file) => isPure(file.path))
     .flatMap(impurities)
   expect(found, 'take it as an argument or through a port; see ARCHITECTURE.md').toEqual([])
 })
 
-test('every file that is excused from purity exists and needs the excuse', () => {
+test('every file that is exempt from the purity check exists and needs the exemption', () => {
   const needless = Object.keys(IMPURE_FILES).filter((path) => impurities(source(path)).length === 0)
   expect(needless, 'remove it from IMPURE_FILES').toEqual([])
 })

@@ -1,6 +1,6 @@
 /**
- * The server reads every setting. A search for names cannot show that, since other objects have a `name` or a `maxConnections` too. So the
- * fields are renamed in a copy, and the compiler says who misses them.
+ * Checks that the server reads every setting. A text search cannot show this, because other objects also have a `name` or a
+ * `maxConnections`. The test therefore renames the fields in a copy of the sources, and the compiler errors show where each is used.
  */
 
 import { cp, readFile, symlink, writeFile } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-/** Tests wait for conditions. A sleep is too short on a busy machine, and wasted on any other. */
+/** Checks that tests wait for conditions instead of sleeping. A sleep is too short on a busy machine, and wastes time on an idle one. */
 import { expect, test } from 'vitest'
 import { type AstNode, lineAt, nameOf, parse, type SourceFile, sources, walk } from './sources.ts'
 
@@ -34,7 +34,7 @@ const PAUSES = {
   'on fake timers': { 'client/coordination/session.test.ts': 1 },
 }
 
-test('no test waits for a fixed time', () => {
+test('no test sleeps for a fixed time, apart from the listed exceptions', () => {
   const allowed = Object.assign({}, ...Object.values(PAUSES))
   const wrong = sources('tests').flatMap((file) => {
     const [lines, count] = [sleepsIn(file), allowed[file.path.slice('tests/'.length)] ?? 0]
@@ -58,7 +58,7 @@ test.each([
   [0, 'const wait = (ticks) => raft.wait(ticks); wait(3)'],
   [0, "import { setImmediate } from 'node:timers/promises'; await setImmediate()"],
   [0, 'new Promise((done, failed) => { const deadline = setTimeout(failed, WAIT_MS_MAX) })'],
-])('the check finds %i in: %s', (count, text) => {
+])('finds %i sleep(s) in: %s', (count, text) => {
   expect(sleepsIn(parse('sample.ts', text))).toHaveLength(count)
 })
 

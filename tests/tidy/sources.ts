@@ -1,7 +1,7 @@
 /**
- * The source files as the tidiness tests see them: text, syntax tree, imports and exports.
+ * Loads the source files for the code hygiene tests: text, syntax tree, imports and exports.
  *
- * Owns: reading and walking. Leaves to others: every rule. The parser is the one that vitest brings along.
+ * It only reads and walks files, and the rules are in the tests. It uses the parser that comes with vitest.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'

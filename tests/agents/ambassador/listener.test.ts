@@ -1,4 +1,4 @@
-/** Connections through a listener: to whom they go, what happens when somebody fails, how they end. */
+/** Tests connections through an ambassador listener: routing, failover when an instance fails, and closing. */
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -103,8 +103,8 @@ function isRefused(port: number): Promise<boolean> {
   })
 }
 
-describe('a connection', () => {
-  test('carries both ways, and half of it may be closed while the other goes on', async () => {
+describe('a proxied connection', () => {
+  test('relays data in both directions and supports half-close', async () => {
     const a = await instanceOf('a', echo('a'))
     const listener = await open({}, a.instance)
     const long = 'x'.repeat(3_000_000)
@@ -113,7 +113,7 @@ describe('a connection', () => {
     expect(listener.counts).toMatchObject({ accepted: 1, bytesUp: long.length, bytesDown: long.length + 8, retried: 0 })
   })
 
-  test('may be closed by the instance first', async () => {
+  test('can be closed by the instance first', async () => {
     const a = await instanceOf('a', (socket) => socket.end('bye'))
     const listener = await open({}, a.instance)
     const socket = consumer(listener)
@@ -122,7 +122,7 @@ describe('a connection', () => {
     await eventually('it to be over', () => listener.connections === 0)
   })
 
-  test('that an instance resets is reset, so that a cut answer is not taken for a whole one', async () => {
+  test('is reset when the instance resets it, so a truncated response does not appear complete', async () => {
     const a = await instanceOf('a', (socket) => {
       socket.write('half')
       socket.once('data', () => socket.resetAndDestroy())
@@ -134,7 +134,7 @@ describe('a connection', () => {
     expect(listener.counts.retried).toBe(0)
   })
 
-  test('that the consumer resets is reset', async () => {
+  test("is reset on the instance's side when the consumer resets it", async () => {
     const seen = Promise.withResolvers<unknown>()
     const a = await instanceOf('a', (socket) => {
       greet('a')(socket)
@@ -147,7 +147,7 @@ describe('a connection', () => {
     await eventually('it to be over', () => listener.connections === 0)
   })
 
-  test('does not fill the memory when one side does not read', async () => {
+  test('applies backpressure when one side does not read', async () => {
     // Other files share this process, so its memory says nothing. What the instance got rid of lies in the kernel's buffers or in ours.
     const bytesMax = 64 * 1024 * 1024
     const piece = Buffer.alloc(65_536)
@@ -167,8 +167,8 @@ describe('a connection', () => {
   })
 })
 
-describe('somebody who fails', () => {
-  test('is passed over: the connection goes to another, and the next ones at once', async () => {
+describe('failover between instances', () => {
+  test('retries on another instance, and later connections skip the failed one', async () => {
     const b = await instanceOf('b', echo('b'))
     const listener = await open({}, at('a', await deadPort()), b.instance)
     for (let each = 0; each < 4; each += 1) expect(await ask(listener, 'hi')).toBe('b heard hi')
@@ -179,7 +179,7 @@ describe('somebody who fails', () => {
     ])
   })
 
-  test('by breaking the connection before a byte was sent is passed over, too', async () => {
+  test('retries on another instance if the first resets the connection before any byte is sent', async () => {
     const a = await instanceOf('a', (socket) => socket.resetAndDestroy())
     const b = await instanceOf('b', greet('b'))
     const listener = await open({}, a.instance, b.instance)
@@ -189,7 +189,7 @@ describe('somebody who fails', () => {
     expect(listener.counts.retried).toBe(1)
   })
 
-  test('everybody: the connection waits, and goes to whoever comes', async () => {
+  test('holds the connection while all instances fail, then routes it to a newly listed one', async () => {
     const listener = await open({ connectMs: 50 }, at('a', await deadPort()))
     const answer = ask(listener, 'hi')
     await eventually('it to wait', () => listener.waiting === 1)
@@ -198,13 +198,13 @@ describe('somebody who fails', () => {
     expect(await answer).toBe('b heard hi')
   })
 
-  test('everybody for too long: the connection is reset', async () => {
+  test('resets the connection if no instance becomes reachable within waitMs', async () => {
     const listener = await open({ waitMs: 50 }, at('a', await deadPort()))
     expect(await ended(consumer(listener))).toBe('reset')
     expect(listener.counts.abandoned).toBe(1)
   })
 
-  test('and is back takes connections again', async () => {
+  test('routes connections to a failed instance again once it recovers', async () => {
     const a = await instanceOf('a', echo('a'))
     const port = (a.server.address() as AddressInfo).port
     await new Promise((done) => a.server.close(done))
@@ -217,8 +217,8 @@ describe('somebody who fails', () => {
   })
 })
 
-describe('before the store was read', () => {
-  test('connections wait', async () => {
+describe('a listener that has not yet received the instance list', () => {
+  test('holds connections until an instance is listed', async () => {
     const listener = await open()
     const answer = ask(listener, 'hi')
     await eventually('it to wait', () => listener.waiting === 1)
@@ -227,7 +227,7 @@ describe('before the store was read', () => {
     expect(await answer).toBe('a heard hi')
   })
 
-  test('a consumer that goes is forgotten when its time is up', async () => {
+  test('releases the waiting connection of a disconnected consumer by the time waitMs expires', async () => {
     const listener = await open({ waitMs: 100 })
     const socket = consumer(listener)
     await eventually('it to wait', () => listener.waiting === 1)
@@ -236,8 +236,8 @@ describe('before the store was read', () => {
   })
 })
 
-describe('an instance that leaves the list', () => {
-  test('keeps its connections, and gets no new ones', async () => {
+describe('an instance that is removed from the list', () => {
+  test('keeps its open connections and gets no new ones', async () => {
     const a = await instanceOf('a', greet('a'))
     const b = await instanceOf('b', greet('b'))
     const listener = await open({}, a.instance)
@@ -251,7 +251,7 @@ describe('an instance that leaves the list', () => {
     expect(listener.counts.cut).toBe(0)
   })
 
-  test('loses them when the time to drain is over', async () => {
+  test('has its connections reset when the drain timeout expires', async () => {
     const a = await instanceOf('a', greet('a'))
     const listener = await open({ drainMs: 30 }, a.instance)
     const old = await greeted(listener, 'a')
@@ -260,7 +260,7 @@ describe('an instance that leaves the list', () => {
     expect(listener.counts.cut).toBe(1)
   })
 
-  test('and comes back in time keeps them', async () => {
+  test('keeps its connections if it is listed again before the drain timeout', async () => {
     const a = await instanceOf('a', greet('a'))
     const b = await instanceOf('b', greet('b'))
     const listener = await open({ drainMs: 60 }, a.instance, b.instance)
@@ -275,8 +275,8 @@ describe('an instance that leaves the list', () => {
   })
 })
 
-describe('bounds and ends', () => {
-  test('too many connections: one more is closed at once, and counted', async () => {
+describe('listener limits, startup and shutdown', () => {
+  test('a connection beyond connectionsMax is closed immediately and counted as refused', async () => {
     const a = await instanceOf('a', greet('a'))
     const listener = await open({ connectionsMax: 2 }, a.instance)
     const one = await greeted(listener, 'a')
@@ -288,7 +288,7 @@ describe('bounds and ends', () => {
     await greeted(listener, 'a')
   })
 
-  test('closing waits for connections, for so long', async () => {
+  test('close() waits for open connections and resets them after the timeout', async () => {
     const a = await instanceOf('a', greet('a'))
     const listener = await open({}, a.instance)
     const socket = await greeted(listener, 'a')
@@ -307,7 +307,7 @@ describe('bounds and ends', () => {
     expect(await end).toBe('reset')
   })
 
-  test('an address that is taken is refused by name', async () => {
+  test('open() fails with MUSTER_AMBASSADOR_LISTEN if the address is in use', async () => {
     const listener = await open()
     const other = new Listener(
       { service: 'api', listen: { host: '127.0.0.1', port: listener.address.port } },

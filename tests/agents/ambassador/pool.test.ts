@@ -1,4 +1,4 @@
-/** Who gets the next connection. */
+/** Tests how the ambassador's pool picks the backend for the next connection. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type Backend, Pool } from '../../../src/agents/ambassador/pool.ts'
@@ -23,16 +23,16 @@ function choices(pool: Pool, count: number, nowMs = 0): string {
   return Array.from({ length: count }, () => pool.choose(nowMs, NOBODY, PROBE_MS)?.id ?? '-').join('')
 }
 
-describe('round robin', () => {
-  test('everybody in turn', () => {
+describe('round-robin balancing', () => {
+  test('picks each backend in turn', () => {
     expect(choices(poolOf('round-robin', instance('a'), instance('b'), instance('c')), 7)).toBe('abcabca')
   })
 
-  test('weights are shares, spread evenly', () => {
+  test('picks backends in proportion to their weights, evenly interleaved', () => {
     expect(choices(poolOf('round-robin', instance('a', { weight: 3 }), instance('b')), 8)).toBe('aabaaaba')
   })
 
-  test('over a round everybody gets exactly its weight', () => {
+  test('picks each backend exactly as many times as its weight in one round', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 8 }), (weights) => {
         const pool = poolOf(
@@ -49,8 +49,8 @@ describe('round robin', () => {
   })
 })
 
-describe('least', () => {
-  test('whoever has the fewest connections for its weight', () => {
+describe('least-connections balancing', () => {
+  test('picks the backend with the fewest connections relative to its weight', () => {
     const pool = poolOf('least', instance('a', { weight: 2 }), instance('b'))
     expect(choices(pool, 6).split('').toSorted().join('')).toBe('aaaabb')
     const backends = [...pool.backends]
@@ -59,21 +59,21 @@ describe('least', () => {
   })
 })
 
-describe('who is passed over', () => {
-  test('higher priorities, while somebody of a lower one is awake', () => {
+describe('backend selection', () => {
+  test('uses a higher priority number only when all backends with a lower one are in backoff', () => {
     const pool = poolOf('round-robin', instance('a', { priority: 2 }), instance('b', { priority: 1 }))
     expect(choices(pool, 2)).toBe('bb')
     for (const backend of pool.backends) if (backend.id === 'b') pool.recordFailure(backend, 0, 0)
     expect(choices(pool, 1)).toBe('a')
   })
 
-  test('weight 0, UDP, and those who were tried', () => {
+  test('skips backends that have weight 0, use UDP or were already tried', () => {
     const pool = poolOf('round-robin', instance('a', { weight: 0 }), instance('b', { proto: 'udp' }), instance('c'))
     expect(choices(pool, 2)).toBe('cc')
     expect(pool.choose(0, new Set(pool.backends), PROBE_MS)).toBeUndefined()
   })
 
-  test('those who failed, for longer each time, and then one connection at a time asks', () => {
+  test('backs off longer after each failure, then probes the backend with one connection at a time', () => {
     const pool = poolOf('round-robin', instance('a'), instance('b'))
     const [a] = [...pool.backends]
     if (a === undefined) throw new Error('no backend')
@@ -90,7 +90,7 @@ describe('who is passed over', () => {
     expect(choices(pool, 4, restMs).split('a')).toHaveLength(3)
   })
 
-  test('nobody, when everybody rests: whoever is due first is asked', () => {
+  test('picks the backend whose backoff ends first when all are in backoff', () => {
     const pool = poolOf('round-robin', instance('a'), instance('b'))
     for (const backend of pool.backends) pool.recordFailure(backend, backend.id === 'a' ? 5_000 : 0, 0)
     expect(choices(pool, 1)).toBe('b')
@@ -98,8 +98,8 @@ describe('who is passed over', () => {
   })
 })
 
-describe('another list', () => {
-  test('whoever is not in it gets nothing, and is known for as long as it has connections', () => {
+describe('replacing the instance list', () => {
+  test('a removed backend gets no new connections and is tracked until its last one closes', () => {
     const pool = poolOf('round-robin', instance('a'), instance('b'))
     expect(choices(pool, 2)).toBe('ab')
     pool.replace([instance('b')])
@@ -110,7 +110,7 @@ describe('another list', () => {
     expect([...pool.backends].map(({ id }) => id)).toEqual(['b'])
   })
 
-  test('whoever is back is who it was; at another address it is somebody else', () => {
+  test('a relisted instance reuses its backend object unless its address changed', () => {
     const pool = poolOf('round-robin', instance('a'))
     const before = pool.choose(0, NOBODY, PROBE_MS)
     pool.replace([])

@@ -1,4 +1,4 @@
-/** A relay that is broken off at an awkward moment. */
+/** Tests resetting a relay in the middle of a half-close. */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
@@ -20,7 +20,7 @@ async function pair(): Promise<{ readonly near: Socket; readonly far: Socket }> 
 }
 
 test.each(['consumer', 'instance'] as const)(
-  'a reset while the end of the %s is passed on closes both',
+  'a reset while the half-close of the %s is being forwarded closes both sockets',
   async (who) => {
     const sides = { consumer: await pair(), instance: await pair() }
     const relay = new Relay(sides.consumer.near, sides.instance.near)

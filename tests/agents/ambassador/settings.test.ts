@@ -1,31 +1,34 @@
-/** Words that make listeners, and those that do not. */
+/** Tests the parsing and validation of the ambassador's listener arguments and options. */
 import { describe, expect, test } from 'vitest'
 import { parseListen, parseListeners, resolveServing } from '../../../src/agents/ambassador/settings.ts'
 
 const BAD = expect.objectContaining({ code: 'MUSTER_AMBASSADOR_BAD_SETTINGS' })
 
-describe('addresses', () => {
-  test('a port alone is one of this machine; others are named', () => {
+describe('listen addresses', () => {
+  test('parses HOST:PORT, and defaults to 127.0.0.1 when only a port is given', () => {
     expect(parseListen(':5432')).toEqual({ host: '127.0.0.1', port: 5432 })
     expect(parseListen('0')).toEqual({ host: '127.0.0.1', port: 0 })
     expect(parseListen('0.0.0.0:80')).toEqual({ host: '0.0.0.0', port: 80 })
     expect(parseListen('[::1]:80')).toEqual({ host: '::1', port: 80 })
   })
 
-  test.each(['', 'x', '1.2.3.4', 'a:b', ':65536', '::1:80', '[::1]', 'a b:80', 'a:80/x'])('%j is none', (text) => {
-    expect(() => parseListen(text)).toThrow(BAD)
-  })
+  test.each(['', 'x', '1.2.3.4', 'a:b', ':65536', '::1:80', '[::1]', 'a b:80', 'a:80/x'])(
+    'rejects the invalid address %j',
+    (text) => {
+      expect(() => parseListen(text)).toThrow(BAD)
+    },
+  )
 })
 
-describe('listeners', () => {
-  test('are read from NAME=ADDRESS', () => {
+describe('listener arguments', () => {
+  test('are parsed from NAME=ADDRESS', () => {
     expect(parseListeners(['web=:80', 'db=10.0.0.1:5432'], {})).toEqual([
       { service: 'web', listen: { host: '127.0.0.1', port: 80 } },
       { service: 'db', listen: { host: '10.0.0.1', port: 5432 } },
     ])
   })
 
-  test('are refused without an address, without a name, by names that are hidden, by none and by too many', () => {
+  test('are rejected if the name or address is missing, the name is hidden, or there are none or too many', () => {
     for (const words of [['web'], ['=:80'], [], Array.from({ length: 101 }, (_, at) => `s${at}=:0`)]) {
       expect(() => parseListeners(words, {})).toThrow(BAD)
     }
@@ -35,7 +38,7 @@ describe('listeners', () => {
   })
 })
 
-test('times and bounds have defaults, and those that make no sense are refused', () => {
+test('timeouts and limits have defaults, and invalid values are rejected', () => {
   expect(resolveServing({})).toEqual({
     balance: 'round-robin',
     connectMs: 2_000,

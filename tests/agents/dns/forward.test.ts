@@ -1,4 +1,4 @@
-/** Names of others: who is asked, for whom, and what happens when nobody answers. */
+/** Tests forwarding to upstream DNS servers: which names are forwarded, for which clients, and what happens when no upstream responds. */
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { networkInterfaces } from 'node:os'
@@ -22,7 +22,7 @@ async function upstream() {
   return dns.server
 }
 
-test('other names are asked for at another server, and hosts of services are found there', async () => {
+test('forwards names outside the zone upstream, and resolves the host names of services there', async () => {
   const { port, resolver, announce, settled } = await startDnsRig({ forward: await upstream() })
   await announce('db', 'a', { host: 'db.example.test', port: 5432 })
   await announce('both', 'a', { host: 'db.example.test' })
@@ -46,14 +46,14 @@ test('other names are asked for at another server, and hosts of services are fou
   ])
 })
 
-test('without another server this machine looks a host up', async () => {
+test("resolves a service's host name with the system resolver when no upstream is configured", async () => {
   const { resolver, announce, settled } = await startDnsRig()
   await announce('db', 'a', { host: 'localhost' })
   await settled()
   expect(await resolver.resolve4('db.service.muster')).toEqual(['127.0.0.1'])
 })
 
-test('a name is an alias for every type of question, or for none', async () => {
+test('a name returns a CNAME for either every query type or none', async () => {
   const { port, announce, direct, settled } = await startDnsRig({ forward: await upstream() })
   await announce('db', 'a', { host: 'db.example.test' })
   await direct.set('/skydns/muster/alias', '{"host":"other.example.test"}')
@@ -71,7 +71,7 @@ test('a name is an alias for every type of question, or for none', async () => {
   expect(await firstTypes('alias.muster')).toBe('CNAME CNAME CNAME CNAME CNAME CNAME')
 })
 
-test('strangers are refused, and silence is a failure after the next server was asked', async () => {
+test('refuses clients outside forwardFor, and returns SERVFAIL only when every upstream has timed out', async () => {
   const silent = createSocket('udp4')
   silent.bind(0, '127.0.0.1')
   await once(silent, 'listening')
@@ -123,7 +123,7 @@ test.each([
   expect(reply === 'forwarded' ? reply : decode(reply).rcode).toBe(expected)
 })
 
-test('words that make no sense are refused before anything is opened', () => {
+test('invalid DNS settings are rejected before any socket is opened', () => {
   const reasonFor = (words: Parameters<typeof resolveDnsSettings>[0]): string => {
     try {
       return JSON.stringify(resolveDnsSettings(words))

@@ -1,9 +1,9 @@
-/** Which names registered services have, asked by Node's own resolver. */
+/** Tests the DNS names of registered services, queried with Node's own resolver. */
 import { expect, test } from 'vitest'
 import { askUdp, startDnsRig } from '../../support/dns-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 
-test('a service has addresses of both kinds, ports, and texts without its attributes', async () => {
+test('a service has A, AAAA, SRV and TXT records, and the TXT record omits its attributes', async () => {
   const { resolver, announce, settled } = await startDnsRig()
   await announce('web', 'host1:web:80', { port: 8080, tags: ['v2', 'eu'], attrs: { password: 'x' }, text: 'hello' })
   await announce('web', 'six', { host: 'fd00::1', port: 8081, weight: 7, priority: 20 })
@@ -21,7 +21,7 @@ test('a service has addresses of both kinds, ports, and texts without its attrib
   ])
 })
 
-test('an instance of which a record says what DNS cannot, takes nothing from the others', async () => {
+test('an instance record with values too large for DNS does not affect the other instances', async () => {
   const { resolver, announce, direct, settled } = await startDnsRig()
   await announce('web', 'a', { text: 'hello' })
   const record = { host: '10.0.0.6', port: 81, weight: 100_000, priority: 70_000, text: 'ä'.repeat(40_000) }
@@ -35,7 +35,7 @@ test('an instance of which a record says what DNS cannot, takes nothing from the
   expect(await resolver.resolveTxt('web.service.muster')).toEqual([['hello', 'id=a']])
 })
 
-test('names lead to a tag, an instance, a protocol, and to directories in directories; case does not matter', async () => {
+test('names select by tag, instance id, protocol or nested directory, and are case-insensitive', async () => {
   const { resolver, announce, settled } = await startDnsRig()
   await announce('Web', 'a', { host: '10.0.0.1', tags: ['V2', 'b'] })
   await announce('Web', 'b', { host: '10.0.0.2', tags: ['v1'] })
@@ -75,7 +75,7 @@ test('names lead to a tag, an instance, a protocol, and to directories in direct
   })
 })
 
-test('clients of Consul and SkyDNS find services by the names that they know', async () => {
+test('services resolve under Consul-style and SkyDNS-style names', async () => {
   const { resolver, announce, settled } = await startDnsRig({ domain: 'consul,skydns.local', datacenter: 'eu1' })
   await announce('web', 'a', { port: 8080, tags: ['v2'] })
   await announce('shop', 'b', { host: '10.0.0.6' }, 'skydns2')
@@ -89,7 +89,7 @@ test('clients of Consul and SkyDNS find services by the names that they know', a
   await expect(resolver.resolve4('web.service.muster')).rejects.toMatchObject({ code: 'EREFUSED' })
 })
 
-test('whoever cannot choose gets the lowest priority, everybody first in turn and by weight', async () => {
+test('an A query returns only the lowest priority, shuffled by weight, while SRV returns all instances', async () => {
   const { resolver, announce, settled } = await startDnsRig()
   await announce('db', 'a', { host: '10.0.0.1', weight: 300 })
   await announce('db', 'b', { host: '10.0.0.2', weight: 100 })
@@ -108,7 +108,7 @@ test('whoever cannot choose gets the lowest priority, everybody first in turn an
   expect(await resolver.resolveSrv('db.service.muster')).toHaveLength(4)
 })
 
-test('an instance that fails or drains is left out at once', async () => {
+test('an instance that turns critical is omitted from answers immediately', async () => {
   const { resolver, announce, settled, direct } = await startDnsRig()
   await announce('web', 'a', { host: '10.0.0.1' })
   await announce('web', 'b', { host: '10.0.0.2' })
@@ -120,7 +120,7 @@ test('an instance that fails or drains is left out at once', async () => {
   expect(await resolver.resolve4('web.service.muster')).toEqual(['10.0.0.2'])
 })
 
-test('while the store is away names are answered from what is known, also those that nobody asked for before', async () => {
+test('answers from cached data while the store is unreachable, even for names never queried before', async () => {
   const { resolver, announce, settled, direct, takeStoreAway, bringStoreBack } = await startDnsRig()
   await announce('web', 'a', { tags: ['v2'] })
   await settled()
@@ -138,7 +138,7 @@ test('while the store is away names are answered from what is known, also those 
   )
 })
 
-test('every name above one that exists exists too, whatever dots and underscores are in it', async () => {
+test('every ancestor of an existing name returns NOERROR, even with dots and underscores in labels', async () => {
   const { port, announce, direct, settled } = await startDnsRig({
     domain: 'muster,in.deep.muster',
     datacenter: 'eu.west',
@@ -175,7 +175,7 @@ test('every name above one that exists exists too, whatever dots and underscores
   }
 })
 
-test('the zone has a name server, whose address is the one that was asked', async () => {
+test('the zone has an NS record that resolves to the address that received the query', async () => {
   const { resolver, settled } = await startDnsRig()
   await settled()
   expect(await resolver.resolveNs('muster')).toEqual(['ns.dns.muster'])

@@ -1,4 +1,4 @@
-/** Other name servers that the system cannot reach: each question fails at once, and the server goes on. */
+/** Tests upstream name servers that have no route: each query fails immediately, and the server keeps running. */
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { NODE } from '../../support/child.ts'
@@ -22,13 +22,16 @@ for (const server of JSON.parse(process.argv[1])) {
   console.log(await new Hosts([server]).lookUp('other.test', 4))
 }`
 
-test.skipIf(!hasNamespaces)('without a route a question fails, and nothing else (skipped without unshare)', () => {
-  const servers = ['192.0.2.1', '2001:db8::1', '127.0.0.1'].map((host) => ({ host, port: 53 }))
-  const { status, stdout, stderr } = spawnSync(
-    'unshare',
-    [...ALONE, NODE, '--input-type=module', '--eval', SCRIPT, JSON.stringify(servers)],
-    { encoding: 'utf8', timeout: 15_000 },
-  )
-  expect(status, stderr).toBe(0)
-  expect(stdout).toBe('undefined undefined\nundefined\n'.repeat(servers.length))
-})
+test.skipIf(!hasNamespaces)(
+  'a query to an unroutable upstream fails without crashing the server (skipped without unshare)',
+  () => {
+    const servers = ['192.0.2.1', '2001:db8::1', '127.0.0.1'].map((host) => ({ host, port: 53 }))
+    const { status, stdout, stderr } = spawnSync(
+      'unshare',
+      [...ALONE, NODE, '--input-type=module', '--eval', SCRIPT, JSON.stringify(servers)],
+      { encoding: 'utf8', timeout: 15_000 },
+    )
+    expect(status, stderr).toBe(0)
+    expect(stdout).toBe('undefined undefined\nundefined\n'.repeat(servers.length))
+  },
+)

@@ -1,4 +1,4 @@
-/** What a resolver expects of packets: sizes, truncation, codes; and that nothing which arrives does any harm. */
+/** Tests DNS packets as resolvers expect them (sizes, truncation, response codes), and that malformed input does no harm. */
 
 import { decode, encode } from 'dns-packet'
 import fc from 'fast-check'
@@ -22,7 +22,7 @@ async function crowd(count: number) {
   return rig
 }
 
-test('an answer that does not fit is marked as cut, is as large as the client takes, and is whole over TCP', async () => {
+test("an oversized answer is truncated to the client's UDP size with TC set, and is complete over TCP", async () => {
   const { port, resolver } = await crowd(200)
   const plain = await askUdp(port, 'crowd.service.muster', 'A')
   expect([plain.flag_tc, plain.bytes <= 512, (plain.answers ?? []).length > 25]).toEqual([true, true, true])
@@ -37,7 +37,7 @@ test('an answer that does not fit is marked as cut, is as large as the client ta
 })
 
 test.each(['A', 'SRV'] as const)(
-  'an answer of %s that is cut has the same records each time, in changing order',
+  'a truncated %s answer has the same records each time, in varying order',
   async (type) => {
     const { port } = await crowd(100)
     const [subsets, firsts] = [new Set<string>(), new Set<string>()]
@@ -52,14 +52,14 @@ test.each(['A', 'SRV'] as const)(
   },
 )
 
-test('addresses beside services are left out first, which does not count as cut', async () => {
+test('additional records of an SRV answer are dropped first, without setting TC', async () => {
   const { port } = await crowd(10)
   const { answers, additionals, flag_tc } = await askUdp(port, 'crowd.service.muster', 'SRV')
   expect([answers?.length, flag_tc]).toEqual([10, false])
   expect(additionals?.length).toBeLessThan(10)
 })
 
-test('the case of a name is kept; what is missing says for how long; other names are refused', async () => {
+test('preserves the case of a name, adds an SOA to negative answers, and refuses names outside the zone', async () => {
   const { port, announce, settled } = await startDnsRig()
   await announce('web', 'a')
   await settled()
@@ -79,7 +79,7 @@ test('the case of a name is kept; what is missing says for how long; other names
   expect(await askUdp(port, 'notmuster', 'A')).toMatchObject({ rcode: 'REFUSED' })
 })
 
-test('answers are not answered, other operations and versions are named as such', async () => {
+test('ignores responses, and returns NOTIMP for other opcodes and BADVERS for other EDNS versions', async () => {
   const { port } = await startDnsRig()
   const answer = encode({ type: 'response', id: 7, questions: [{ type: 'A', name: 'web.service.muster' }] })
   expect(await overUdp(port, answer, true)).toBeUndefined()
@@ -124,7 +124,7 @@ const damaged = fc
     return bytes.subarray(0, length === 0 ? undefined : length)
   })
 
-test('whatever arrives, there is no fault, and strangers get 512 bytes at most', () => {
+test('arbitrary packets never cause an error, and clients on public addresses get at most 512 bytes', () => {
   const server = responder()
   const packets = fc.oneof(
     fc.uint8Array({ maxLength: 600 }).map((bytes) => Buffer.from(bytes)),
@@ -152,7 +152,7 @@ test('whatever arrives, there is no fault, and strangers get 512 bytes at most',
   )
 })
 
-test('garbage over UDP and TCP leaves the server as it was', async () => {
+test('the server keeps working after receiving garbage over UDP and TCP', async () => {
   const { port, resolver, announce, settled } = await startDnsRig()
   await announce('web', 'a')
   await settled()

@@ -1,4 +1,4 @@
-/** A server at all addresses answers from the one that was asked, also one that the machine gets later. */
+/** Tests that a server on the wildcard address replies from the address that was queried, even one that is added to the machine later. */
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { NODE } from '../../support/child.ts'
@@ -37,7 +37,7 @@ for (let net = 1; net <= 5; net += 1) await ask(...Array.from({ length: 40 }, (_
 console.log('bounded:', readdirSync('/proc/self/fd').length - files <= 64, ...(await ask('127.0.0.2')))
 await Promise.all(servers.map((server) => server.close()))`
 
-test.skipIf(!hasNamespaces)('a reply comes from the address that was asked (skipped without unshare and ip)', () => {
+test.skipIf(!hasNamespaces)('a reply comes from the address that was queried (skipped without unshare and ip)', () => {
   const { status, stdout, stderr } = spawnSync('unshare', [...ALONE, NODE, '--input-type=module', '--eval', SCRIPT], {
     encoding: 'utf8',
     timeout: 18_000,

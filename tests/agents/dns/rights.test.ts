@@ -1,4 +1,4 @@
-/** With users on, names tell what the server's own user may read, and nothing else. */
+/** Tests that, with authentication enabled, DNS answers reveal only the keys that the DNS server's user may read. */
 
 import { expect, onTestFinished, test } from 'vitest'
 import { followedStore } from '../../../src/agents/dns/followed-store.ts'
@@ -11,7 +11,7 @@ import { resolverAt } from '../../support/dns-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
 
-test('a user finds the services that it may read; nobody finds none, and is told why', async () => {
+test('resolves only names that its user may read; without a login it resolves none and logs why', async () => {
   const { url, as } = await startWithUsersOn(['/services*'])
   await as('root:r').set('/services/web/a', '10.0.0.5:80')
   await as('root:r').set('/skydns/muster/secret', '{"host":"10.0.0.6"}')
@@ -41,7 +41,7 @@ test('a user finds the services that it may read; nobody finds none, and is told
   expect(warnings.join('\n')).toMatch(/"directory":"\/services".*log in as a user who may read it/)
 })
 
-test('what a user may no longer read is forgotten', async () => {
+test('stops resolving a service once its user loses read permission', async () => {
   const { as } = await startWithUsersOn(['/services*'])
   const root = as('root:r')
   await root.set('/services/web/a', '10.0.0.5:80')

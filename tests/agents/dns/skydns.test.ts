@@ -1,4 +1,4 @@
-/** Records under `/skydns` as SkyDNS 2 finds them. */
+/** Tests that records under `/skydns` are resolved as SkyDNS 2 resolves them. */
 import { expect, test } from 'vitest'
 import { findSkydns } from '../../../src/agents/dns/skydns.ts'
 import type { NodeJson } from '../../../src/client/keys/node.ts'
@@ -25,7 +25,7 @@ function foundIn(tree, name: string): string | undefined {
     .join(' ')
 }
 
-test('a name stands for all below it, and a star for any part', () => {
+test('a name matches all records below it, and `*` matches any label', () => {
   const tree = treeOf({
     'east/web/a': { host: '10.0.0.1' },
     'east/db/a': { host: '10.0.0.2' },
@@ -58,7 +58,7 @@ test('a name stands for all below it, and a star for any part', () => {
   })
 })
 
-test('fields are read in any case, `any` is a wildcard by itself, and a record answers for the wildcards below it', () => {
+test('field names are case-insensitive, `any` is a wildcard, and a record matches wildcard names below it', () => {
   const tree = treeOf({
     'east/web': { Host: '10.0.0.1', WEIGHT: 30, port: null },
     'west/web': { host: '10.0.0.9', hOST: '10.0.0.2', Weight: 10 },
@@ -67,7 +67,7 @@ test('fields are read in any case, `any` is a wildcard by itself, and a record a
   expect(foundIn(tree, 'x.*.web.east.')).toBe('10.0.0.1:100')
 })
 
-test('the target of an SRV record is stripped for a host name too, and is never a name that no question reaches', () => {
+test('TargetStrip also applies to host names, and an SRV target is never an unresolvable name', () => {
   const tree = treeOf({
     'db/a': { host: 'one.db.example', TargetStrip: 1 },
     'db/b.lan': { host: '10.0.0.2' },
@@ -77,7 +77,7 @@ test('the target of an SRV record is stripped for a host name too, and is never 
   expect(targets).toEqual(['db.example', '', 'c.db.skydns.local'])
 })
 
-test('weights are shares of their priority, and the group of the shortest path takes its own', () => {
+test('weights are normalized per priority, and the group of the shortest path filters the records', () => {
   const weighted = treeOf({
     'db/a': { host: '10.0.0.1', weight: 30 },
     'db/b': { host: '10.0.0.2', weight: 10 },
@@ -94,7 +94,7 @@ test('weights are shares of their priority, and the group of the shortest path t
   expect(foundIn(grouped, 'sub.dom.')).toBe('10.0.0.2:33 10.0.0.3:33 10.0.0.4:33')
 })
 
-test('a record is answered with its port, time and text; a host name is another name of it, and leads on', async () => {
+test('a record is served with its port, TTL and text, and a host name becomes a CNAME that is followed', async () => {
   const { resolver, direct, settled } = await startDnsRig({ domain: 'skydns.local' })
   const set = (path: string, record: object) => direct.set(`/skydns/local/skydns/${path}`, JSON.stringify(record))
   await set('web/a', { host: '10.0.0.1', port: 8080, priority: 5, text: 'hello', ttl: 60 })
@@ -118,7 +118,7 @@ test('a record is answered with its port, time and text; a host name is another 
   await expect(resolver.resolve4('loop.skydns.local')).rejects.toMatchObject({ code: 'ENODATA' })
 })
 
-test('names that lead to each other in every way are soon given up, and what they have is told', async () => {
+test('stops following records that refer to each other in a cycle, and returns the addresses found', async () => {
   const { resolver, direct, settled } = await startDnsRig({ domain: 'skydns.local' })
   const record = { host: 'ring.skydns.local' }
   for (let port = 1; port <= 20; port += 1) {

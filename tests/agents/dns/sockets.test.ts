@@ -1,4 +1,4 @@
-/** What one client can ask of the sockets: questions over TCP wait until answers are read. */
+/** Tests backpressure on DNS over TCP: further queries wait until the client reads the answers. */
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
@@ -10,7 +10,7 @@ const QUESTIONS = 2_000
 const ANSWER_BYTES = 60_000
 
 test.each([false, true])(
-  'who sends questions and reads no answers has few of them answered (late: %s)',
+  'stops processing the TCP queries of a client that does not read the answers (async answers: %s)',
   async (isLate) => {
     let answered = 0
     const answer = (): Buffer | Promise<Buffer> => {

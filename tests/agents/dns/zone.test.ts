@@ -1,4 +1,4 @@
-/** Which of its kept answers a zone drops when something changes. */
+/** Tests which cached answers a zone invalidates after a change. */
 import { expect, test } from 'vitest'
 import { ServiceNames } from '../../../src/agents/dns/services.ts'
 import { Zone } from '../../../src/agents/dns/zone.ts'
@@ -7,7 +7,7 @@ import { emptyFolder } from '../../../src/client/watch/view-folders.ts'
 
 const A = 1
 
-test('a change of one service costs the others no answer', () => {
+test('a change to one service does not invalidate the cached answers for other services', () => {
   const read = []
   const instances = (name) => {
     read.push(name)

@@ -1,4 +1,4 @@
-/** All services of one process: their number, their succession, and being told from outside. */
+/** Tests the agent that registers all services of one process: limits, replacing instances, and the control socket. */
 import { chmod, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { createServer, request } from 'node:http'
 import { join } from 'node:path'
@@ -37,7 +37,7 @@ async function controlled() {
   return { store, agent, folder, control }
 }
 
-test('what is described is announced, what changes changes in place, what is left out goes', async () => {
+test('replace() registers new services, updates changed ones in place and deregisters omitted ones', async () => {
   const { store, agent } = rig()
   agent.replace([service('a', '1'), service('b', '2')])
   await agent.settled()
@@ -50,7 +50,7 @@ test('what is described is announced, what changes changes in place, what is lef
   expect(store.calls.some((call) => call.includes('/a/'))).toBe(false)
 })
 
-test('under one id nothing begins before its predecessor is gone', async () => {
+test('an instance that reuses an id is registered only after its predecessor is deregistered', async () => {
   const { store, agent } = rig()
   agent.add(service('a', '1'))
   await agent.settled()
@@ -62,7 +62,7 @@ test('under one id nothing begins before its predecessor is gone', async () => {
   expect(store.writes.map((call) => call.split(' ')[0])).toEqual(['remove', 'remove', 'write', 'write'])
 })
 
-test('another check of a healthy instance at the same address takes nothing away; at another address it has to pass first', async () => {
+test('changing the check keeps a healthy instance listed, but a new address must pass its check first', async () => {
   const { store, agent } = rig()
   agent.add(service('a', '1', { check: { cmd: 'true', interval: 60 } }))
   await eventually('the address', () => store.keys.has('/services/a/1'))
@@ -77,7 +77,7 @@ test('another check of a healthy instance at the same address takes nothing away
   expect(store.keys.has('/services/a/1')).toBe(false)
 })
 
-test('no more than so many instances are announced', () => {
+test('registers at most INSTANCES_MAX instances', () => {
   const { agent } = rig()
   for (let at = 0; at <= INSTANCES_MAX; at++) agent.add(service('a', `i${at}`))
   expect(agent.status).toHaveLength(INSTANCES_MAX)
@@ -85,7 +85,7 @@ test('no more than so many instances are announced', () => {
   expect(agent.status[0]?.tags).toEqual(['changed'])
 })
 
-test('critical for too long is taken out whole, and comes back when it passes', async () => {
+test('an instance that stays critical past deregisterAfter is removed, and returns when its check passes', async () => {
   const { store, agent } = rig()
   const folder = await scratchDir()
   const check = { cmd: `test -e ${folder}/well`, interval: 0.02, deregisterAfter: 0.1 }
@@ -96,7 +96,7 @@ test('critical for too long is taken out whole, and comes back when it passes', 
   await eventually('both', () => store.keys.size === 2)
 })
 
-test('a draining instance that has recovered is not taken out for having been critical', async () => {
+test('a draining instance that has recovered is not removed by deregisterAfter', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   const { store, agent } = rig()
@@ -115,7 +115,7 @@ test('a draining instance that has recovered is not taken out for having been cr
   expect(store.keys.size).toBe(0)
 })
 
-test('what is told of an instance whose predecessor is still closing is not lost', async () => {
+test('a status reported for an instance is kept while its predecessor is still closing', async () => {
   const { store, agent } = rig()
   const checked = service('a', '1', { checkedElsewhere: true })
   agent.add(checked)
@@ -125,7 +125,7 @@ test('what is told of an instance whose predecessor is still closing is not lost
   await eventually('the address', () => store.keys.has('/services/a/1'))
 })
 
-test('a drain survives that the instance is started anew, until it is taken back', async () => {
+test('a drain persists across a restart of the instance until it is undrained', async () => {
   const { store, agent } = rig()
   agent.add(service('a', '1'))
   await agent.drain('a', undefined, true)
@@ -138,7 +138,7 @@ test('a drain survives that the instance is started anew, until it is taken back
   expect(store.keys.has('/services/a/1')).toBe(true)
 })
 
-test('no more drains than so many are remembered', async () => {
+test('remembers at most 10,000 drains and evicts the oldest', async () => {
   const { agent } = rig()
   const forget = async (at: number): Promise<void> => {
     agent.remove(`a/${at}`)
@@ -161,7 +161,7 @@ test('no more drains than so many are remembered', async () => {
   }
 })
 
-test('where it looks first, nothing is announced before the check has looked', async () => {
+test('can delay registering an instance until its first check has completed', async () => {
   const { store, agent } = rig({ checksFirst: true })
   agent.add(service('well', '1', { check: { cmd: 'true', interval: 60 } }))
   agent.add(service('unwell', '2', { check: { cmd: 'false', interval: 60 } }))
@@ -173,7 +173,7 @@ test('where it looks first, nothing is announced before the check has looked', a
   expect(store.keys.has('/services/unchecked/3')).toBe(true)
 })
 
-test('drains are told through the socket, to the one agent that has the instance', async () => {
+test('a drain request over the control socket reaches the one agent that has the instance', async () => {
   const { store, agent, folder } = await controlled()
   agent.replace([service('a', '1'), service('a', '2'), service('b', '3')])
   await agent.settled()
@@ -187,7 +187,7 @@ test('drains are told through the socket, to the one agent that has the instance
   expect(await resyncAll(folder)).toBe(1)
 })
 
-test('a drain while the store is away is promised, and kept when it is back', async () => {
+test('a drain while the store is unreachable returns 202 and is applied when the store is back', async () => {
   const { store, agent, folder } = await controlled()
   agent.add(service('a', '1'))
   await agent.settled()
@@ -199,7 +199,7 @@ test('a drain while the store is away is promised, and kept when it is back', as
   await eventually('no address', () => !store.keys.has('/services/a/1'))
 })
 
-test('a request that makes no sense is refused, and the agent goes on', async () => {
+test('a malformed control request returns 500, and the agent keeps running', async () => {
   const { control, folder } = await controlled()
   const status = await new Promise<number>((done, failed) => {
     const asked = request({ socketPath: control?.path, path: '//', method: 'GET' }, (answer) => {
@@ -212,7 +212,7 @@ test('a request that makes no sense is refused, and the agent goes on', async ()
   expect(await fetchAgentReports(folder)).toHaveLength(1)
 })
 
-test('sockets of the dead are removed, and a folder that others can write to is not used', async () => {
+test('removes its socket on close, ignores stale sockets, and refuses a directory that others can write to', async () => {
   const { folder, control, agent } = await controlled()
   expect(await readdir(folder)).toHaveLength(1)
   await control?.close()
@@ -227,7 +227,7 @@ test('sockets of the dead are removed, and a folder that others can write to is 
   await expect(fetchAgentReports(open)).rejects.toThrow('only this user can write')
 })
 
-test('only this user can connect to the socket, and an agent that gives no answer is named', async () => {
+test('the control socket has mode 0600, and an agent that does not respond is reported by its path', async () => {
   const { folder, control } = await controlled()
   expect((await stat(control.path)).mode & 0o777).toBe(0o600)
   const path = join(folder, 'agent-1.sock')
@@ -238,7 +238,7 @@ test('only this user can connect to the socket, and an agent that gives no answe
   expect(silent).toEqual([path])
 })
 
-test('the status file shows what is known while the store is away', async () => {
+test('the status file shows the last known state while the store is unreachable', async () => {
   const { store, agent } = rig()
   const path = join(await scratchDir(), 'status.json')
   agent.add(service('a', '1'))
@@ -252,7 +252,7 @@ test('the status file shows what is known while the store is away', async () => 
   expect(await shown()).toMatchObject([{ name: 'a', id: '1', status: 'passing' }])
 })
 
-test('counts are served for metrics', async () => {
+test('serves instance counts at /metrics', async () => {
   const { store, agent } = rig()
   agent.replace([service('a', '1'), service('b', '2', { checkedElsewhere: true }), service('c', '3')])
   await agent.settled()
@@ -269,7 +269,7 @@ test('counts are served for metrics', async () => {
   await expect(serveAgentStatus('nonsense', agent)).rejects.toMatchObject({ code: 'MUSTER_REGISTER_BAD_SETTINGS' })
 })
 
-test('only eight of many instances ask a store that has not answered yet', async () => {
+test('sends at most eight concurrent requests to a store that has not responded yet', async () => {
   const { store, agent } = rig()
   const answer = Promise.withResolvers()
   const read = vi.spyOn(store, 'read').mockReturnValue(answer.promise)

@@ -1,4 +1,4 @@
-/** Looks at a service, and what they add up to. */
+/** Tests health checks, and how consecutive results are turned into a status. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { createServer as createHttp } from 'node:http'
 import { type AddressInfo, createServer as createTcp, type Server } from 'node:net'
@@ -29,28 +29,28 @@ function soon(): AbortSignal {
   return AbortSignal.timeout(50)
 }
 
-describe('a tally', () => {
+describe('the rise/fall counter', () => {
   const run = (rise: number, fall: number, initialStatus: 'passing' | 'critical', looks: string): string => {
     const tally = new RiseFallCounter({ rise, fall, initialStatus })
     const words = { '+': 'passing', '-': 'critical', '~': 'warning' } as const
     return [...looks].map((look) => tally.record({ status: words[look as '+'] })[0]).join('')
   }
 
-  test('passes after so many good looks in a row, and is critical after so many bad ones', () => {
+  test('turns passing after `rise` consecutive successes, and critical after `fall` consecutive failures', () => {
     expect(run(2, 3, 'critical', '+-++--+---+')).toBe('cccppppppcc')
     expect(run(1, 1, 'passing', '-+-')).toBe('cpc')
     expect(run(1, 2, 'passing', '~-+-~')).toBe('wwppw')
   })
 })
 
-describe('over HTTP', () => {
+describe('HTTP checks', () => {
   test.each([
     [200, 'passing'],
     [302, 'passing'],
     [429, 'warning'],
     [404, 'critical'],
     [500, 'critical'],
-  ] as const)('%i is %s', async (code, status) => {
+  ] as const)('maps HTTP status %i to %s', async (code, status) => {
     const port = await portOf(createHttp((_, response) => response.writeHead(code).end('x')))
     expect(await checkHttp({ kind: 'http', url: `http://127.0.0.1:${port}/` }, never)).toEqual({
       status,
@@ -58,7 +58,7 @@ describe('over HTTP', () => {
     })
   })
 
-  test('no answer, half an answer and an endless one are not waited for', async () => {
+  test('is critical on a timeout or a refused connection, and does not wait for an endless body', async () => {
     const silent = await portOf(createTcp((socket) => socket.on('error', () => {}).resume()))
     expect(await checkHttp({ kind: 'http', url: `http://127.0.0.1:${silent}/` }, soon())).toEqual({
       status: 'critical',
@@ -80,8 +80,8 @@ describe('over HTTP', () => {
   })
 })
 
-describe('over TCP', () => {
-  test('whoever accepts passes', async () => {
+describe('TCP checks', () => {
+  test('passes if the connection is accepted, and is critical if it is refused or aborted', async () => {
     const port = await portOf(createTcp((socket) => socket.end()))
     expect(await checkTcp('127.0.0.1', port, never)).toEqual({ status: 'passing', reason: 'connected' })
     expect(await checkTcp('127.0.0.1', await deadPort(), never)).toMatchObject({
@@ -93,8 +93,8 @@ describe('over TCP', () => {
   })
 })
 
-describe('by a command', () => {
-  test('status 0 passes, and the output of a failure is kept apart from its reason', async () => {
+describe('command checks', () => {
+  test('passes on exit status 0, and reports the output of a failure separately from its reason', async () => {
     expect(await checkCommand('echo fine', never)).toEqual({ status: 'passing', reason: 'exit status 0' })
     expect(await checkCommand('echo why; exit 3', never)).toEqual({
       status: 'critical',
@@ -103,7 +103,7 @@ describe('by a command', () => {
     })
   })
 
-  test('that does not end is killed with all that it started', async () => {
+  test('kills a command that times out, together with its child processes', async () => {
     const file = join(await scratchDir(), 'pid')
     const result = await checkCommand(`sleep 600 & echo $! > ${file}; wait`, AbortSignal.timeout(500))
     expect(result).toMatchObject({ status: 'critical', reason: 'timed out' })
@@ -118,21 +118,21 @@ describe('by a command', () => {
     })
   })
 
-  test('that says too much is cut', async () => {
+  test('truncates long output to 1,024 characters', async () => {
     const { output } = await checkCommand('yes | head -c 100000; false', never)
     expect(output.length).toBeLessThanOrEqual(1_024)
   })
 })
 
 describe('a checker', () => {
-  test('gives a supervisor the reason, and never the output', async () => {
+  test("gives a supervisor the failure reason but never the command's output", async () => {
     const { promise, resolve } = Promise.withResolvers()
     const checker = new Checker(resolveCheck({ cmd: 'echo Zq9; exit 3' }, own), new Semaphore(1), undefined, resolve)
     onTestFinished(() => checker.close())
     expect(await promise).toEqual({ status: 'critical', output: 'exit status 3', isGood: false })
   })
 
-  test('tells of changes only, and nothing after it was closed', async () => {
+  test('reports only status changes, and nothing after it is closed', async () => {
     const file = join(await scratchDir(), 'well')
     const check: HealthCheck = resolveCheck({ cmd: `test -e ${file}`, interval: 0.02, fall: 1 }, own)
     const seen: string[] = []
@@ -146,7 +146,7 @@ describe('a checker', () => {
   })
 })
 
-describe('what users write', () => {
+describe('check options', () => {
   test.each([
     ['http://a/b', { kind: 'http', url: 'http://a/b' }],
     ['/health', { kind: 'http', url: 'http://10.0.0.5:80/health' }],
@@ -154,7 +154,7 @@ describe('what users write', () => {
     ['tcp://:81', { kind: 'tcp', host: '127.0.0.1', port: 81 }],
     ['tcp://[::1]:81', { kind: 'tcp', host: '::1', port: 81 }],
     ['cmd:true', { kind: 'cmd', command: 'true' }],
-  ])('%s', (text, target) => {
+  ])('parses %s and applies the defaults', (text, target) => {
     expect(resolveCheck(parseCheckText(text), own)).toMatchObject({
       target,
       intervalMs: 10_000,
@@ -172,12 +172,12 @@ describe('what users write', () => {
     { tcp: 'x' },
     { tcp: true, rise: 0 },
     { tcp: true, interval: 0 },
-  ])('is refused: %j', (options) => {
+  ])('rejects the invalid options %j', (options) => {
     expect(() => resolveCheck(options, own)).toThrow(expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }))
   })
 })
 
-test('a command that cannot be started for want of descriptors is critical, and the agent goes on', async () => {
+test('a command that cannot start for lack of file descriptors is critical, and the agent keeps running', async () => {
   const source = new URL('../../../src/agents/register/checks/command-check.ts', import.meta.url).href
   const script = `
     const { openSync } = require('node:fs')

@@ -1,4 +1,4 @@
-/** The store over the client, on a member of ours and on a real etcd: what the fake one promises is true. */
+/** Tests the client-backed key store against a muster member and a real etcd, to confirm the behaviour that the fake store assumes. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { clientStore, requestTimeoutMs } from '../../../src/agents/register/client-store.ts'
 import { register } from '../../../src/agents/register/register.ts'
@@ -32,32 +32,35 @@ function clientOf(port: number): MusterClient {
 describe.each([
   { server: 'muster', start: musterPort, skipped: false },
   { server: isEtcdInstalled() ? 'etcd' : 'etcd, which is not installed', start: etcdPort, skipped: !isEtcdInstalled() },
-])('on $server', ({ start, skipped }) => {
-  test.skipIf(skipped)('keys are written, refreshed without an event, compared and removed', async () => {
-    const client = clientOf(await start())
-    const store = clientStore(client, 5_000)
-    await store.write('/a/b', 'v', 30, never)
-    const { index } = await client.get('/a/b')
-    const registration = { value: 'v', directory: false, permanent: false, isEmptied: false }
-    expect(await store.refresh('/a/b', 100, never)).toEqual(registration)
-    expect((await client.get('/a/b')).node.ttl).toBeGreaterThan(90)
-    await store.write('/a/last', 'x', undefined, never)
-    const polled = await client.poll('/a', { recursive: true, waitIndex: index + 1 })
-    expect(polled.event?.node.key).toBe('/a/last')
-    expect(await store.refresh('/a/none', 30, never)).toBeUndefined()
-    expect(await store.read('/a/b', never)).toMatchObject({ value: 'v', directory: false, permanent: false })
-    expect(await store.read('/a/last', never)).toMatchObject({ value: 'x', directory: false, permanent: true })
-    // As it was before the heartbeat gave it a TTL.
-    expect(await store.refresh('/a/last', 100, never)).toMatchObject({ value: 'x', permanent: true })
-    expect(await store.refresh('/a/last', 100, never)).toMatchObject({ value: 'x', permanent: false })
-    expect(await store.read('/a/none', never)).toBeUndefined()
-    expect(await store.removeIf('/a/b', 'other', never)).toBe('other')
-    expect(await store.removeIf('/a/b', 'v', never)).toBe('removed')
-    expect(await store.removeIf('/a/b', 'v', never)).toBe('gone')
-    expect(await store.removeIf('/a', 'v', never)).toBe('other')
-  })
+])('the client-backed key store on $server', ({ start, skipped }) => {
+  test.skipIf(skipped)(
+    'writes keys, refreshes them without an event, and removes them only if the value matches',
+    async () => {
+      const client = clientOf(await start())
+      const store = clientStore(client, 5_000)
+      await store.write('/a/b', 'v', 30, never)
+      const { index } = await client.get('/a/b')
+      const registration = { value: 'v', directory: false, permanent: false, isEmptied: false }
+      expect(await store.refresh('/a/b', 100, never)).toEqual(registration)
+      expect((await client.get('/a/b')).node.ttl).toBeGreaterThan(90)
+      await store.write('/a/last', 'x', undefined, never)
+      const polled = await client.poll('/a', { recursive: true, waitIndex: index + 1 })
+      expect(polled.event?.node.key).toBe('/a/last')
+      expect(await store.refresh('/a/none', 30, never)).toBeUndefined()
+      expect(await store.read('/a/b', never)).toMatchObject({ value: 'v', directory: false, permanent: false })
+      expect(await store.read('/a/last', never)).toMatchObject({ value: 'x', directory: false, permanent: true })
+      // As it was before the heartbeat gave it a TTL.
+      expect(await store.refresh('/a/last', 100, never)).toMatchObject({ value: 'x', permanent: true })
+      expect(await store.refresh('/a/last', 100, never)).toMatchObject({ value: 'x', permanent: false })
+      expect(await store.read('/a/none', never)).toBeUndefined()
+      expect(await store.removeIf('/a/b', 'other', never)).toBe('other')
+      expect(await store.removeIf('/a/b', 'v', never)).toBe('removed')
+      expect(await store.removeIf('/a/b', 'v', never)).toBe('gone')
+      expect(await store.removeIf('/a', 'v', never)).toBe('other')
+    },
+  )
 
-  test.skipIf(skipped)('keys are added where nothing is, and claimed once', async () => {
+  test.skipIf(skipped)('add() writes only a missing key, and claim() succeeds for only one owner', async () => {
     const client = clientOf(await start())
     const store = clientStore(client, 5_000)
     await store.add('/a', 'first', never)
@@ -69,24 +72,27 @@ describe.each([
     expect((await client.get('/c')).node.ttl).toBeGreaterThan(20)
   })
 
-  test.skipIf(skipped)('a directory with a TTL is made, made again, kept alive and removed whole', async () => {
-    const client = clientOf(await start())
-    const store = clientStore(client, 5_000)
-    await store.makeDirectory('/d', 30, never)
-    await store.write('/d/in', 'v', undefined, never)
-    await store.makeDirectory('/d', 60, never)
-    const registration = { value: '', directory: true, permanent: false, isEmptied: false }
-    expect(await store.refresh('/d', 100, never)).toEqual(registration)
-    const { node } = await client.get('/d')
-    expect(node).toMatchObject({ dir: true, nodes: [{ value: 'v' }] })
-    expect(node.ttl).toBeGreaterThan(90)
-    expect(await store.read('/d', never)).toMatchObject({ value: '', directory: true, permanent: false })
-    await store.removeDirectory('/d', never)
-    await store.removeDirectory('/d', never)
-    expect(await store.read('/d', never)).toBeUndefined()
-  })
+  test.skipIf(skipped)(
+    'creates a directory with a TTL idempotently, refreshes it and removes it recursively',
+    async () => {
+      const client = clientOf(await start())
+      const store = clientStore(client, 5_000)
+      await store.makeDirectory('/d', 30, never)
+      await store.write('/d/in', 'v', undefined, never)
+      await store.makeDirectory('/d', 60, never)
+      const registration = { value: '', directory: true, permanent: false, isEmptied: false }
+      expect(await store.refresh('/d', 100, never)).toEqual(registration)
+      const { node } = await client.get('/d')
+      expect(node).toMatchObject({ dir: true, nodes: [{ value: 'v' }] })
+      expect(node.ttl).toBeGreaterThan(90)
+      expect(await store.read('/d', never)).toMatchObject({ value: '', directory: true, permanent: false })
+      await store.removeDirectory('/d', never)
+      await store.removeDirectory('/d', never)
+      expect(await store.read('/d', never)).toBeUndefined()
+    },
+  )
 
-  test.skipIf(skipped)('what is below a directory is listed, without what is hidden', async () => {
+  test.skipIf(skipped)('lists the keys below a directory without the hidden ones', async () => {
     const store = clientStore(clientOf(await start()), 5_000)
     await store.write('/s/web/_meta/1', 'm', 30, never)
     await store.write('/s/web/1', 'v', 30, never)
@@ -98,7 +104,7 @@ describe.each([
     expect((await store.list('/none', 10, never)).size).toBe(0)
   })
 
-  test.skipIf(skipped)('a program registers, drains and closes', async () => {
+  test.skipIf(skipped)('a program registers, drains, undrains and deregisters', async () => {
     const client = clientOf(await start())
     const registered = await register(client, {
       name: 'web',
@@ -125,7 +131,7 @@ describe.each([
     ['skydns2', '/skydns/cluster/web/a', '"host":"10.0.0.5"'],
     ['backends', `/backends/web/${SHORT_ID}`, '10.0.0.5:80'],
     ['vulcand', '/vulcand/backends/web/servers/a', '{"URL":"http://10.0.0.5:80"}'],
-  ] as const)('a program is announced in the layout %s, and leaves', async (layout, path, value) => {
+  ] as const)('a program registers in the %s layout and deregisters on close', async (layout, path, value) => {
     const client = clientOf(await start())
     const rest = { host: '10.0.0.5', layouts: [layout], domain: 'cluster', exposedPort: 8080 }
     const registered = await register(client, { name: 'web', id: 'a', port: 80, ...rest })
@@ -146,7 +152,7 @@ describe.each([
   })
 })
 
-test('who leaves an announcement to its TTL finds it there, also where it is disposed of at the end of a block', async () => {
+test('close({ deregister: false }) leaves the keys to expire, even after `await using` disposes of it', async () => {
   const client = clientOf(await musterPort())
   {
     await using registered = await register(client, { name: 'web', id: 'a', port: 80, host: '10.0.0.5' })
@@ -155,7 +161,7 @@ test('who leaves an announcement to its TTL finds it there, also where it is dis
   expect((await client.get('/services/web/a')).node).toMatchObject({ value: '10.0.0.5:80' })
 })
 
-test('registering is given up when the signal says so, and mistakes are told at once', async () => {
+test('register() stops when its signal aborts, and rejects invalid options immediately', async () => {
   const client = clientOf(await deadPort())
   const over = new AbortController()
   const registering = register(client, { name: 'web', port: 80, signal: over.signal })
@@ -167,6 +173,6 @@ test('registering is given up when the signal says so, and mistakes are told at 
   await expect(register(client, { name: 'web', port: 80, ttl: 10, refresh: 5 })).rejects.toThrow(/too short/)
 })
 
-test('several requests fit between two heartbeats', () => {
+test('the request timeout is half the heartbeat interval, clamped to between 1 and 5 seconds', () => {
   expect([1_000, 3_000, 10_000, 60_000].map(requestTimeoutMs)).toEqual([1_000, 1_500, 5_000, 5_000])
 })

@@ -1,4 +1,4 @@
-/** How services and settings are described: files, URIs, times, defaults. */
+/** Tests the parsing of service files, registry URIs and durations, and the default settings. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -15,7 +15,7 @@ async function read(name: string, text: string) {
   return readServices(path, 30, 'h1')
 }
 
-describe('a file of services', () => {
+describe('a services file', () => {
   const full = {
     ...{
       name: 'Web',
@@ -37,7 +37,7 @@ describe('a file of services', () => {
     },
   }
 
-  test('tags and attributes are text as it was written, also where YAML would make something else of it', async () => {
+  test('keeps tags and attributes verbatim, even where YAML would read a number or a boolean', async () => {
     const text =
       'services: [{name: a, port: 1, host: h, tags: [1.0, No, " x y "], attrs: {version: 1.10, build: 007, commit: 12e4567, on: True, to: }}]'
     const attrs = { version: '1.10', build: '007', commit: '12e4567', on: 'True', to: '' }
@@ -51,7 +51,7 @@ describe('a file of services', () => {
     ])
   })
 
-  test('that holds for attributes that are merged from others, and leaves what they are elsewhere', async () => {
+  test('keeps aliased and merged attributes verbatim, while an alias used as a port is still a number', async () => {
     const text = `port: &port 080
 x: &x {build: 007}
 services: [{name: a, port: *port, host: h, tags: [*port], attrs: {<<: *x, version: 1.10}}, {name: b, port: 2, attrs: *x}]`
@@ -61,7 +61,7 @@ services: [{name: a, port: *port, host: h, tags: [*port], attrs: {<<: *x, versio
     ])
   })
 
-  test('a host may have a port, at which others reach it', async () => {
+  test('accepts HOST:PORT as the host, and advertises that port', async () => {
     const text = '[{name: a, host: "10.0.0.7:5432"}, {name: b, port: 80, host: "[::1]:8080", check: tcp}]'
     expect(await read('services.yaml', text)).toMatchObject([
       { instance: { id: 'h1:a:5432', host: '10.0.0.7', port: 5_432 } },
@@ -69,14 +69,14 @@ services: [{name: a, port: *port, host: h, tags: [*port], attrs: {<<: *x, versio
     ])
   })
 
-  test('hundreds of services may share a check', async () => {
+  test('lets hundreds of services share a check through a YAML alias', async () => {
     const many = Array.from({ length: 300 }, (_, at) => `  - {name: s${at}, port: 1, host: h, check: *c}`)
     const services = await read('services.yaml', `x: &c {tcp: true}\nservices:\n${many.join('\n')}`)
     expect(services).toHaveLength(300)
     expect(services.at(-1)).toMatchObject({ check: {} })
   })
 
-  test('what services have in common may be merged into each', async () => {
+  test('supports YAML merge keys for fields that services share', async () => {
     const text =
       'x: &web {host: h, port: 80, tags: [v2]}\nservices:\n  - {<<: *web, name: a}\n  - {<<: *web, name: b, port: 81}\n'
     expect(await read('services.YAML', text)).toMatchObject([
@@ -85,7 +85,7 @@ services: [{name: a, port: *port, host: h, tags: [*port], attrs: {<<: *x, versio
     ])
   })
 
-  test('a byte-order mark does not count, and text that is not UTF-8 is never announced', async () => {
+  test('may start with a byte-order mark, and is rejected if it is not UTF-8', async () => {
     expect(await read('services.json', '\ufeff[{"name":"a","port":1,"host":"h"}]')).toHaveLength(1)
     const path = join(await scratchDir(), 'services.yaml')
     await writeFile(path, Buffer.from('services:\n  - {name: gr\xfcn, port: 1}', 'latin1'))
@@ -100,7 +100,7 @@ services: [{name: a, port: *port, host: h, tags: [*port], attrs: {<<: *x, versio
       '[[services]]\nname="Web"\nport=80\nhost="10.0.0.1"\ntags=["a"]\nattrs={region="eu",shard=2}\nweight=5\npriority=1\n' +
         '[services.check]\nhttp="/health"\ninterval="5s"\ntimeout=1\nrise=2\nfall=3\n"initial-status"="passing"\nderegisterAfter="1m"\n',
     ],
-  ])('is taken: %s', async (name, text) => {
+  ])('is parsed with all its fields from %s', async (name, text) => {
     const services = await read(name, text)
     expect(services).toMatchObject([
       {
@@ -141,19 +141,19 @@ services: [{name: a, port: *port, host: h, tags: [*port], attrs: {<<: *x, versio
     ['- {name: _a, port: 1}', /hide/],
     ['- {name: a, port: 1}\n- {name: a, port: 1}', /listed twice/],
     ['"', /cannot read/],
-  ])('is refused with a reason: %s', async (text, reason) => {
+  ])('is rejected with a reason if it is invalid: %s', async (text, reason) => {
     await expect(read('services.yaml', text)).rejects.toMatchObject({
       code: 'MUSTER_REGISTER_BAD_FILE',
       message: expect.stringMatching(reason),
     })
   })
 
-  test('that is not there is told by its name', async () => {
+  test('is named in the error if it does not exist', async () => {
     await expect(readServices('/no/such/file.yaml', 30)).rejects.toThrow(/"\/no\/such\/file.yaml"/)
   })
 })
 
-describe("registrator's URIs", () => {
+describe('registrator URIs', () => {
   test.each([
     ['etcd://10.0.0.1:2379/services', 'registrator', ['http://10.0.0.1:2379'], '/services', undefined],
     ['etcds://a,b:1/x/y/', 'registrator', ['https://a:2379', 'https://b:1'], '/x/y', undefined],
@@ -163,16 +163,16 @@ describe("registrator's URIs", () => {
     ['etcd:///services', 'registrator', [], '/services', undefined],
     ['skydns2://h:1/cluster.local', 'skydns2-plain', ['http://h:1'], undefined, 'cluster.local'],
     ['skydns2://h:1/', 'skydns2-plain', ['http://h:1'], undefined, undefined],
-  ])('%s', (text, layout, endpoints, prefix, domain) => {
+  ])('parses %s into layout, endpoints, prefix and domain', (text, layout, endpoints, prefix, domain) => {
     expect(parseRegistry(text)).toEqual({ layout, endpoints, prefix, domain })
   })
 
-  test('of other stores are refused', () => {
+  test('rejects the scheme of an unsupported store', () => {
     expect(() => parseRegistry('consul://h:1/x')).toThrow(/etcd:\/\//)
   })
 })
 
-test('times are seconds, or as Go writes them', () => {
+test("durations are parsed as seconds or in Go's duration syntax", () => {
   expect(['15', '1.5', '15s', '1m30s', '500ms', '2h'].map(parseSeconds)).toEqual([15, 1.5, 15, 90, 0.5, 7_200])
   expect(['', 's', '1x', '-1', '1 m'].map(parseSeconds)).toEqual([
     undefined,
@@ -183,7 +183,7 @@ test('times are seconds, or as Go writes them', () => {
   ])
 })
 
-describe('settings', () => {
+describe('registration settings', () => {
   test('have the defaults of the specification', () => {
     expect(resolveAnnounceOptions({})).toEqual({
       ...{
@@ -210,13 +210,13 @@ describe('settings', () => {
     { resync: -1 },
     { prefix: 'x' },
     { prefix: '/a/../b' },
-  ])('are refused: %j', (options) => {
+  ])('are rejected if invalid: %j', (options) => {
     expect(() => resolveAnnounceOptions(options)).toThrow(
       expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }),
     )
   })
 
-  test('a service without address and id gets those of this machine', () => {
+  test('derive a missing host and id of a service from this machine', () => {
     const { instance } = resolveService({ name: 'dns', port: 53, proto: 'udp' }, 30, 'h1')
     expect(instance.id).toBe('h1:dns:53:udp')
     expect(instance.host).toMatch(/^[0-9a-f.:]+$/)

@@ -1,4 +1,4 @@
-/** Drains in the store reach an agent with several services and a program, on muster and on etcd. */
+/** Tests that drain keys in the store reach both an agent with several services and a self-registering program, on muster and on etcd. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
@@ -11,7 +11,7 @@ import { ClientError } from '../../../src/client/errors.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
 import { describeOnStores } from '../../support/store-servers.ts'
 
-test('an instance that turns healthy before its drain was read gets no address', async () => {
+test('a drained instance that turns healthy before its drain key is read does not publish its address', async () => {
   const store = new FakeKeyStore()
   store.keys.set('/services/a/_drain/x', 'why')
   const [answer, read] = [Promise.withResolvers<void>(), store.read.bind(store)]
@@ -29,7 +29,7 @@ test('an instance that turns healthy before its drain was read gets no address',
   expect(store.writes).toEqual(['write /services/a/_meta/x'])
 })
 
-test('a local undrain while the store is away removes the stored drain once it is back', async () => {
+test('a local undrain while the store is unreachable removes the drain key once the store is back', async () => {
   const store = new FakeKeyStore()
   store.keys.set('/services/a/_drain/x', 'why')
   const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 5_000 })
@@ -44,7 +44,7 @@ test('a local undrain while the store is away removes the stored drain once it i
   expect([...store.keys.keys()]).toEqual(['/services/a/_meta/x', '/services/a/x'])
 })
 
-test('the address goes also when the store refuses the record that says why', async () => {
+test("a critical instance's address is removed even if the store rejects the update of its record", async () => {
   const store = new FakeKeyStore()
   const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 100 })
   onTestFinished(async () => void (await agent.close(false)))
@@ -58,7 +58,7 @@ test('the address goes also when the store refuses the record that says why', as
 })
 
 describeOnStores('a drain in the store', (server) => {
-  test('reaches each service of an agent, also one that is added later', async () => {
+  test('applies to each service of an agent, including one that is added later', async () => {
     const client = server.client()
     const settings = resolveAnnounceOptions({ refresh: 0.2, resync: 0 })
     const follow = client.followTogether.bind(client)
@@ -77,7 +77,7 @@ describeOnStores('a drain in the store', (server) => {
     await expect.poll(seen).toBe('passing,passing,draining two')
   })
 
-  test('holds from the first announcement of a program, and is followed below the prefix of its client', async () => {
+  test("applies from a program's first registration, and is watched under the client's namespace", async () => {
     const client = server.client().namespace('/team')
     await client.set('/services/web/_drain/x', 'why')
     await using registered = await register(client, { name: 'web', id: 'x', host: 'h', port: 1 })

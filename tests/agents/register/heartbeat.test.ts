@@ -1,4 +1,4 @@
-/** One request renews all instances of an agent. Whatever is out of the ordinary falls to each registration. */
+/** Tests batched heartbeats: one request renews all instances of an agent, and each registration handles its own anomalies. */
 import { expect, onTestFinished, test } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
@@ -30,13 +30,13 @@ async function start(count, { refusal = undefined, layouts = ['registrator'], re
   return { store, agent, calls, during, states }
 }
 
-test('200 instances cost one request each time, and no comparison beside it', async () => {
+test('renews 200 instances with one request per heartbeat and no separate resync reads', async () => {
   const { during } = await start(200)
   await during(1, 'renew')
   expect(await during(6, 'renew')).toEqual(['renew 400'])
 })
 
-test('more keys than a request may have go in several', async () => {
+test('splits a renewal into several requests when it exceeds the key limit of one request', async () => {
   const { during } = await start(5001, { resyncMs: Number.POSITIVE_INFINITY })
   await during(2, 'renew')
   expect((await during(4, 'renew')).sort()).toEqual(['renew 10000', 'renew 2'])
@@ -46,7 +46,7 @@ test.for([
   ['removed', (store) => store.keys.delete('/services/web/i1')],
   ['overwritten', (store) => store.keys.set('/services/web/i1', '10.9.9.9:1')],
   ['made permanent', (store) => store.permanent.add('/services/web/i1')],
-])('a key that was %s is put right, and the other instances ask nothing', async ([, harm]) => {
+])('a key that was %s is repaired without extra requests for the other instances', async ([, harm]) => {
   const { store, calls } = await start(3)
   store.calls.length = 0
   harm(store)
@@ -57,7 +57,7 @@ test.for([
   expect(calls('').filter((call) => !/^renew|\/i1$/.test(call))).toEqual([])
 })
 
-test('a later registration under the id is left alone until it is gone', async () => {
+test('yields to a newer registration with the same id until that registration is gone', async () => {
   const { store, during, states } = await start(1)
   const path = '/services/web/_meta/i0'
   store.keys.set(path, store.keys.get(path).replace(/"since":"\d/, '"since":"3'))
@@ -68,7 +68,7 @@ test('a later registration under the id is left alone until it is gone', async (
   await during(2, 'renew 2')
 })
 
-test('an outage is shown, and brings no flood of other requests', async () => {
+test('an outage shows in the status and causes no requests other than the batched renewal', async () => {
   const { store, during, states } = await start(50)
   await during(2, 'renew')
   store.goAway()
@@ -82,7 +82,7 @@ test('an outage is shown, and brings no flood of other requests', async () => {
 test.for([
   ['does not know the request', NOT_FOUND],
   ['never answers it', TIMEOUT],
-])('where the store %s each key is refreshed, until it does', async ([, refusal]) => {
+])('refreshes each key separately while the store %s', async ([, refusal]) => {
   const { store, during, states } = await start(2, { refusal })
   expect((await during(20, 'refresh')).filter((call) => call.startsWith('refresh'))).toHaveLength(4)
   expect(states()).toEqual(['registered'])
@@ -94,14 +94,14 @@ test.for([
   await during(20, 'refresh')
 })
 
-test('directories are renewed too, and what is inside them is still compared', async () => {
+test('directory keys are renewed in the batch, and their contents are still resynced', async () => {
   const { during } = await start(1, { layouts: ['traefik1'] })
   const calls = await during(8, 'renew')
   expect(calls.filter((call) => !call.startsWith('read'))).toEqual(['renew 1'])
   expect(calls.some((call) => call.endsWith('/url'))).toBe(true)
 })
 
-test('a comparison that somebody asks for reads every key', async () => {
+test('an explicit resync reads every key', async () => {
   const { agent, during } = await start(1)
   const reading = during(3, 'read')
   agent.resync()

@@ -1,4 +1,4 @@
-/** What HTTP checks send and trust, and what is told of any check. */
+/** Tests the requests and TLS verification of HTTP checks, and how check results and errors are reported. */
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
@@ -30,7 +30,7 @@ async function serve(server: Server) {
   return { own, look }
 }
 
-test('method, headers, query and login reach the service, and the listed statuses pass', async () => {
+test('sends the configured method, headers, query and credentials, and passes on the listed statuses', async () => {
   const seen: IncomingMessage[] = []
   const { own, look } = await serve(
     createServer((request, response) => {
@@ -51,7 +51,7 @@ test('method, headers, query and login reach the service, and the listed statuse
   ])
 })
 
-test('over HTTPS a certificate needs its name and its CA, unless verifying is skipped', async () => {
+test("an HTTPS check verifies the certificate's name and CA unless skipVerify is set", async () => {
   const authority = new TestAuthority()
   const { cert, key } = authority.issue({ hosts: ['shop.example'] })
   const { own, look } = await serve(createSecureServer({ cert, key }, (_, response) => response.end()))
@@ -78,13 +78,13 @@ test.each<[CheckOptions | string, RegExp]>([
   [{ http: '/', ca: import.meta.filename }, /expected PEM/],
   [{ http: '/', ca: '/no/such/file' }, /cannot read the CA/],
   [{ tcp: true, status: 200 }, /for HTTP checks/],
-])('%j is refused, and no secret is repeated', (check, message) => {
+])('the invalid check %j is rejected without revealing a secret', (check, message) => {
   const settle = () => resolveCheck(typeof check === 'string' ? parseCheckText(check) : check, NOWHERE)
   expect(settle).toThrow(message)
   expect(settle).not.toThrow(/SECRET/)
 })
 
-test('a file and the labels of a container take the same options', async () => {
+test('a services file and container labels accept the same check options', async () => {
   const path = join(await scratchDir(), 'services.yaml')
   const check =
     '{ http: /h, method: HEAD, headers: { X-V: 1.10 }, user: "a:b", status: [200, 204], serverName: s.example, skipVerify: true }'
@@ -112,7 +112,7 @@ test.each([
   ['services.json', '[{"check":{"user":"a:SECRET","x":y}}]'],
   ['services.toml', 'user = "a:SECRET"\nport = = 1'],
   ['services.yaml', '- check: { user: "a:SECRET" x ]'],
-])('the error about a broken %s does not quote it', async (name, text) => {
+])('the error for a malformed %s does not quote its content', async (name, text) => {
   const path = join(await scratchDir(), name)
   await writeFile(path, text)
   const error = await readServices(path, 30).catch((failure: unknown) => inspect(failure, { depth: 5 }))
@@ -120,7 +120,7 @@ test.each([
   expect(error).not.toContain('RET')
 })
 
-test('the address is that of an interface or in a subnet, and a choice that nothing fits lists what there is', () => {
+test('picks the host address by interface or subnet, and lists the available addresses if none matches', () => {
   const hostOf = (choice: object): string => resolveService({ name: 'web', port: 1, ...choice }, 30).instance.host
   expect([hostOf({ interface: 'lo' }), hostOf({ subnet: '127.0.0.0/8' })]).toEqual(['127.0.0.1', '127.0.0.1'])
   expect(() => hostOf({ interface: 'lo', subnet: '203.0.113.0/24' })).toThrow(
@@ -130,7 +130,7 @@ test('the address is that of an interface or in a subnet, and a choice that noth
   expect(() => hostOf({ subnet: '127.0.0.0/8', host: 'h' })).toThrow(/not both/)
 })
 
-test('a reason is told when it changes, and ever more seldom if it always does', async () => {
+test('reports a failure reason when it changes, and throttles reports if it changes constantly', async () => {
   let [looks, status] = [0, 500]
   const { own } = await serve(
     createServer((_, response) => {

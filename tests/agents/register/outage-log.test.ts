@@ -1,10 +1,10 @@
-/** An outage is said once, however many instances notice it. */
+/** Tests that an outage is logged once, however many instances notice it. */
 import { afterEach, expect, test, vi } from 'vitest'
 import { OutageLog } from '../../../src/agents/register/outage-log.ts'
 
 afterEach(() => void vi.useRealTimers())
 
-test('an outage is one line, and its end another, once nothing has failed for a while', () => {
+test('logs an outage once, and logs its end only after a period without failures', () => {
   vi.useFakeTimers({ toFake: ['performance'] })
   const lines: string[] = []
   const take = (_: object, line: string): void => void lines.push(line)

@@ -1,4 +1,4 @@
-/** Instances that have expired come back with one transaction, which takes nothing from anybody. */
+/** Tests that expired instances are registered again in one transaction, which never overwrites another agent's keys. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
@@ -43,13 +43,13 @@ async function start(count, layouts = ['registrator']) {
   return { agent, client, store, member, targets, all, before, expire }
 }
 
-test('40 instances take one request', async () => {
+test('restores 40 expired instances with one transaction', async () => {
   const { targets, all, before, expire } = await start(40)
   expire()
   await expect.poll(() => [all(), targets]).toEqual([before, ['/muster/v1/txn']])
 })
 
-test('every layout comes back as it was, also into an empty store', async () => {
+test('restores the keys of every layout, even into an empty store', async () => {
   const { member, targets, all, before } = await start(2, ['json', 'skydns2', 'backends', 'vulcand', 'traefik1'])
   for (const { key: path } of [...member.store.tree.find('/').children.values()])
     member.apply({ kind: 'delete', path, dir: true, recursive: true })
@@ -57,7 +57,7 @@ test('every layout comes back as it was, also into an empty store', async () => 
   expect(targets.filter((target) => /txn|servers|skydns/.test(target))).toEqual(['/muster/v1/txn'])
 })
 
-test('a successor that comes just before keeps its id, and the others still come back together', async () => {
+test('a newer registration just before the transaction keeps its id, and the rest are restored together', async () => {
   const { agent, store, member, targets, all, expire } = await start(3)
   const { createAll } = store
   store.createAll = async (keys, ttl, signal) => {
@@ -71,7 +71,7 @@ test('a successor that comes just before keeps its id, and the others still come
   expect(targets.filter((target) => /i[02]/.test(target))).toEqual([])
 })
 
-test('an instance that leaves during its recovery stays away', async () => {
+test('an instance that is removed during recovery stays deregistered', async () => {
   const { agent, store, member, all, expire } = await start(2)
   const { createAll } = store
   store.createAll = async (keys, ttl, signal) => {
@@ -85,7 +85,7 @@ test('an instance that leaves during its recovery stays away', async () => {
   await expect.poll(() => all().filter((line) => line.includes('/i0'))).toEqual([])
 })
 
-test('a server without transactions gets the keys one by one', async () => {
+test('restores the keys one by one on a server without transactions', async () => {
   const { client, all, before, expire } = await start(2)
   vi.spyOn(client, 'txn').mockRejectedValue(new ApiError(404, 0, 'etcd has no transactions', '', 0))
   expire()

@@ -1,4 +1,4 @@
-/** What a program registers ends with its client, and never waits in silence for what waiting does not cure. */
+/** Tests that a program's registration ends with its client, and that errors which retrying cannot fix are reported. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../../src/entry/client.ts'
 import { Child, NODE, ROOT } from '../../support/child.ts'
@@ -15,9 +15,9 @@ function registering(url: string): MusterClient {
   return client
 }
 
-describe('a client that is closed', () => {
+describe('closing the client', () => {
   test.each(['announced', 'waiting for a server'])(
-    'lets a program end that has a service %s',
+    'lets the process exit while a service is %s',
     { timeout: 60_000 },
     async (state) => {
       const { url } = await startRig()
@@ -43,7 +43,7 @@ describe('a client that is closed', () => {
     },
   )
 
-  test('leaves the announcement to its TTL, and whoever waits for it is told', async () => {
+  test('leaves the registration to expire, and makes drain() fail with MUSTER_CLIENT_CLOSED', async () => {
     const { url, client: looking } = await startRig()
     const client = registering(url)
     const registered = await client.register(SERVICE)
@@ -54,15 +54,15 @@ describe('a client that is closed', () => {
   })
 })
 
-describe('registering', () => {
-  test('rejects with the refusal when the login is wrong or the right to write is missing', async () => {
+describe('client.register()', () => {
+  test('rejects with error 110 when the password is wrong or write permission is missing', async () => {
     const { as } = await startWithUsersOn(['/jobs/*'])
     for (const auth of ['al:wrong', 'al:a']) {
       expect(await errorOf(as(auth).register(SERVICE))).toMatchObject({ code: 110, name: 'ApiError' })
     }
   })
 
-  test('waits through the refusal of a server that cannot answer now', async () => {
+  test('keeps retrying while the server returns 503', async () => {
     const odd = await startOdd((_request, response) => response.writeHead(503).end())
     const over = new AbortController()
     const waiting = errorOf(registering(odd.url).register({ ...SERVICE, signal: over.signal }))
@@ -72,7 +72,7 @@ describe('registering', () => {
   })
 })
 
-test('a drain that is not waited for any longer is done once a server answers', async () => {
+test('a drain still completes after the caller has aborted waiting for it', async () => {
   const { url, client: looking } = await startRig()
   const registered = await registering(url).register(SERVICE)
   onTestFinished(async () => void (await registered.close()))

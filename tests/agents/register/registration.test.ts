@@ -1,4 +1,4 @@
-/** One instance in a store that fails in every way. */
+/** Tests the registration of one instance against a store with injected failures. */
 import { describe, expect, test } from 'vitest'
 import { renderRecord } from '../../../src/catalog/record.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -10,8 +10,8 @@ import {
   registrationRig as rig,
 } from '../../support/registration-rig.ts'
 
-describe('registering', () => {
-  test('writes the record before the address, and removes it after', async () => {
+describe('a registration', () => {
+  test('writes the record before the address, and removes the address before the record', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.setDesired(api)
     await registration.settled()
@@ -21,7 +21,7 @@ describe('registering', () => {
     expect(store.keys.size).toBe(0)
   })
 
-  test('says that the instance is draining before it takes the address away, and brings it back', async () => {
+  test('marks the record as draining before removing the address, and restores both on undrain', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.setDesired(api)
     await registration.settled()
@@ -34,7 +34,7 @@ describe('registering', () => {
     expect(store.keys.get(META)).toBe(renderRecord(api))
   })
 
-  test('goes on for ever while the store is away, and registers when it is back', async () => {
+  test('retries indefinitely while the store is unreachable, and registers when it is back', async () => {
     const { store, registration } = rig()
     store.goAway()
     registration.setDesired(api)
@@ -47,7 +47,7 @@ describe('registering', () => {
     expect(registration.state).toBe('registered')
   })
 
-  test('writes again what may not have arrived', async () => {
+  test('repeats a write whose response was lost', async () => {
     const { store, registration } = rig()
     store.losesAnswersOf = 'write'
     registration.setDesired(api)
@@ -57,7 +57,7 @@ describe('registering', () => {
     expect([...store.keys.keys()]).toEqual([META, ADDRESS])
   })
 
-  test('removes at the end what may have arrived', async () => {
+  test('removes on close a key whose write response was lost', async () => {
     const { store, registration } = rig()
     store.losesAnswersOf = 'write'
     registration.setDesired(api)
@@ -67,7 +67,7 @@ describe('registering', () => {
     expect(store.keys.size).toBe(0)
   })
 
-  test('leaves alone what a successor has written under the same id', async () => {
+  test('does not remove a key that a successor has written under the same id', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.setDesired(api)
     await registration.settled()
@@ -76,7 +76,7 @@ describe('registering', () => {
     expect([...store.keys]).toEqual([[ADDRESS, '10.0.0.5:81']])
   })
 
-  test('ends in time when the store is away', async () => {
+  test('closes within its timeout when the store is unreachable', async () => {
     const { store, registration } = rig()
     registration.setDesired(api)
     await registration.settled()
@@ -96,7 +96,7 @@ describe('heartbeats', () => {
     expect(store.writes).toEqual([`write ${META}`, `write ${ADDRESS}`])
   })
 
-  test.each([META, ADDRESS])('register again in order when %s is gone', async (path) => {
+  test.each([META, ADDRESS])('rewrite the record and then the address when %s is gone', async (path) => {
     const { store, registration } = rig()
     registration.setDesired(api)
     await registration.settled()
@@ -106,7 +106,7 @@ describe('heartbeats', () => {
     expect(store.keys.size).toBe(2)
   })
 
-  test('take back what somebody else wrote over', async () => {
+  test('restore an address that another client overwrote', async () => {
     const { store, registration } = rig()
     registration.setDesired(api)
     await registration.settled()
@@ -114,7 +114,7 @@ describe('heartbeats', () => {
     await eventually('the address', () => store.keys.get(ADDRESS) === '10.0.0.5:80')
   })
 
-  test('go on while something else cannot be written', async () => {
+  test('continue while an update of the record keeps failing', async () => {
     const { store, registration } = rig()
     registration.setDesired(api)
     await registration.settled()
@@ -128,7 +128,7 @@ describe('heartbeats', () => {
     )
   })
 
-  test('write where the server empties what it should refresh', async () => {
+  test('fall back to writes if the server clears the value on a refresh', async () => {
     const { store, registration } = rig()
     const refresh = store.refresh.bind(store)
     store.refresh = async (path) => {
@@ -146,7 +146,7 @@ describe('heartbeats', () => {
     )
   })
 
-  test('keep a directory alive, not what is in it', async () => {
+  test('refresh a directory but not the keys in it', async () => {
     const { store, registration } = rig({ layouts: ['traefik1'] })
     const directory = '/traefik/backends/api/servers/h:api:80'
     registration.setDesired(api)
@@ -162,7 +162,7 @@ describe('heartbeats', () => {
     expect(store.keys.size).toBe(0)
   })
 
-  test('leave what belongs to all instances to its TTL', async () => {
+  test('leave keys that all instances share in place on close', async () => {
     const { store, registration } = rig({ layouts: ['backends', 'vulcand'] })
     registration.setDesired(api)
     await registration.settled()
@@ -171,8 +171,8 @@ describe('heartbeats', () => {
   })
 })
 
-describe('comparing with the store', () => {
-  test('is quiet when nothing differs', async () => {
+describe('resync with the store', () => {
+  test('writes nothing when nothing differs', async () => {
     const { store, registration } = rig({ refreshMs: 100_000, resyncMs: 10 })
     registration.setDesired(api)
     await registration.settled()
@@ -180,7 +180,7 @@ describe('comparing with the store', () => {
     expect(store.writes.length).toBe(2)
   })
 
-  test('writes what is missing, and only that', async () => {
+  test('writes only the missing keys', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.setDesired(api)
     await registration.settled()
@@ -190,7 +190,7 @@ describe('comparing with the store', () => {
     expect(store.writes.slice(2)).toEqual([`write ${ADDRESS}`])
   })
 
-  test('removes an address of ours that came late, and no other', async () => {
+  test("removes a draining instance's address that was written late, but not another instance's address", async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.setDesired({ ...api, status: 'draining' })
     await registration.settled()

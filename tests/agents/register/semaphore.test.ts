@@ -1,4 +1,4 @@
-/** How many a gate lets in at a time. */
+/** Tests how many tasks a semaphore runs concurrently. */
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { Semaphore } from '../../../src/agents/register/semaphore.ts'
@@ -23,16 +23,16 @@ async function roundsOf(gate, count, fails = () => false) {
   return sizes
 }
 
-test('by default the number is fixed, whatever becomes of the work', async () => {
+test('by default the concurrency limit is fixed, even when tasks fail', async () => {
   expect(await roundsOf(new Semaphore(3), 10, (round) => round === 2)).toEqual([3, 3, 3, 1])
 })
 
-test('a slow start doubles up to the limit, and begins anew with each burst', async () => {
+test('slow start doubles the concurrency up to the limit, and restarts with each burst', async () => {
   const gate = new Semaphore(10, 2)
   expect(await roundsOf(gate, 35)).toEqual([2, 4, 8, 10, 10, 1])
   expect(await roundsOf(gate, 6)).toEqual([2, 4])
 })
 
-test('failures take it back to its first number, and no further', async () => {
+test('failures reduce the concurrency to its initial value, but not below', async () => {
   expect(await roundsOf(new Semaphore(10, 2), 22, (round) => round === 3 || round === 4)).toEqual([2, 4, 8, 2, 2, 4])
 })

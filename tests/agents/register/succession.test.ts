@@ -1,4 +1,4 @@
-/** Two registrations under one id, keys that somebody changed by hand, and keys that the store will not have. */
+/** Tests two registrations with the same id, keys that were edited by hand, and keys that the store refuses. */
 import { describe, expect, test } from 'vitest'
 import { OutageLog } from '../../../src/agents/register/outage-log.ts'
 import { renderRecord } from '../../../src/catalog/record.ts'
@@ -23,8 +23,8 @@ async function registered(times: Parameters<typeof registrationRig>[0] = {}) {
   return rig
 }
 
-describe('a later registration under the same id', () => {
-  test('wins: the older one says so once, writes no more, and removes nothing at its end', async () => {
+describe('a newer registration with the same id', () => {
+  test('makes the older one log once, stop writing, and remove nothing on close', async () => {
     const { store, registration, lines } = await registered()
     const newer = registrationRig({ store })
     newer.registration.setDesired(NEWER)
@@ -45,7 +45,7 @@ describe('a later registration under the same id', () => {
   })
 
   test.each(['closing', 'draining'])(
-    'keeps its address, the same, when the older one is %s before it noticed',
+    'keeps its identical address when the older one starts %s before noticing it',
     async (what) => {
       const { store, registration } = await registered({ refreshMs: 100_000 })
       store.keys.set(API_META, renderRecord(NEWER))
@@ -58,7 +58,7 @@ describe('a later registration under the same id', () => {
     },
   )
 
-  test('is seen by a comparison too, and when it is gone the older one is back', async () => {
+  test('is also detected by a resync, and the older one resumes once it is gone', async () => {
     const { store, registration } = await registered({ refreshMs: 100_000 })
     store.keys.set(API_META, renderRecord(NEWER))
     registration.resync()
@@ -73,7 +73,7 @@ describe('a later registration under the same id', () => {
   })
 
   test.each(['json', 'skydns2', 'backends', 'vulcand'] as const)(
-    'wins in the layout %s, which has no record apart',
+    'also wins in the %s layout, which has no separate record key',
     async (layout) => {
       const { store, registration } = await registered({ layouts: [layout] })
       const path = [...store.keys.keys()].at(-1) ?? ''
@@ -84,7 +84,7 @@ describe('a later registration under the same id', () => {
     },
   )
 
-  test('wins when it came while the older one had no address', async () => {
+  test('wins if it appeared while the older one had no address', async () => {
     const { store, registration } = await registered({ layouts: ['json'] })
     registration.setDesired({ ...API, status: 'critical' })
     await registration.settled()
@@ -94,7 +94,7 @@ describe('a later registration under the same id', () => {
     expect(store.keys.get(API_ADDRESS)).toBe(renderRecord(NEWER))
   })
 
-  test('is none where a write of our own came late, or where somebody emptied the record', async () => {
+  test('is not assumed when the record is a delayed write by this agent or has been emptied', async () => {
     const { store, registration } = await registered()
     registration.setDesired({ ...API, tags: ['b'] })
     await registration.settled()
@@ -110,7 +110,7 @@ describe('a later registration under the same id', () => {
 })
 
 test.each(['a heartbeat', 'a comparison'])(
-  'a record that somebody wrote by hand, without a TTL, is put right by %s',
+  'a record that was written by hand without a TTL is repaired by %s',
   async (what) => {
     const { store, registration } = await registered(what === 'a comparison' ? { refreshMs: 100_000 } : {})
     store.keys.set(API_META, 'a note')
@@ -122,7 +122,7 @@ test.each(['a heartbeat', 'a comparison'])(
   },
 )
 
-test('of several layouts without a record one decides, so that two that begin at once do not both give way', async () => {
+test('with several layouts and no record key, only one layout decides whether to yield', async () => {
   const { store, registration } = await registered({ layouts: ['skydns2', 'json'] })
   store.keys.set('/services/api/h:api:80', renderRecord(NEWER))
   await eventually(
@@ -134,7 +134,7 @@ test('of several layouts without a record one decides, so that two that begin at
   await eventually('it yields', () => registration.state === 'yielded')
 })
 
-test('only so many values are remembered as our own', async () => {
+test('remembers only the last 16 written values as its own', async () => {
   const { store, registration } = registrationRig({ refreshMs: 100_000 })
   const tagged = (at: number) => ({ ...API, tags: [`${at}`] })
   for (let at = 0; at <= 16; at++) {
@@ -149,19 +149,22 @@ test('only so many values are remembered as our own', async () => {
   await eventually('it yields', () => registration.state === 'yielded')
 })
 
-describe('the directory of a server in Traefik', () => {
-  test.each(['closing', 'draining'])('stays when it is a later one, and the older one is %s', async (what) => {
-    const { store, registration } = await registered({ layouts: ['traefik1'], refreshMs: 100_000 })
-    store.keys.set(`${TRAEFIK}/url`, 'http://10.0.0.5:81')
-    store.calls.length = 0
-    if (what === 'closing') await registration.close(true, 1_000)
-    else registration.setDesired({ ...API, status: 'draining' })
-    await registration.settled()
-    expect(store.writes).toEqual([])
-    expect(store.keys.get(`${TRAEFIK}/url`)).toBe('http://10.0.0.5:81')
-  })
+describe('a server directory in the Traefik layout', () => {
+  test.each(['closing', 'draining'])(
+    'is kept if it belongs to a newer registration while the older one is %s',
+    async (what) => {
+      const { store, registration } = await registered({ layouts: ['traefik1'], refreshMs: 100_000 })
+      store.keys.set(`${TRAEFIK}/url`, 'http://10.0.0.5:81')
+      store.calls.length = 0
+      if (what === 'closing') await registration.close(true, 1_000)
+      else registration.setDesired({ ...API, status: 'draining' })
+      await registration.settled()
+      expect(store.writes).toEqual([])
+      expect(store.keys.get(`${TRAEFIK}/url`)).toBe('http://10.0.0.5:81')
+    },
+  )
 
-  test('is not taken for one of ours that came late unless it has our address', async () => {
+  test("is removed as a delayed write only if it contains this instance's address", async () => {
     const { store, registration } = registrationRig({ layouts: ['traefik1'], refreshMs: 100_000 })
     registration.setDesired({ ...API, status: 'draining' })
     await registration.settled()
@@ -180,7 +183,7 @@ describe('the directory of a server in Traefik', () => {
 })
 
 describe('a key that the store refuses', () => {
-  test('keeps no other layout from being announced, kept alive and removed, and is told once', async () => {
+  test('is logged once and does not stop other layouts from being written, refreshed and removed', async () => {
     const { store, registration, lines } = registrationRig({ layouts: ['skydns2', 'registrator'] })
     refuses(store, 'write /skydns')
     registration.setDesired(API)
@@ -201,14 +204,14 @@ describe('a key that the store refuses', () => {
     expect([...store.keys.keys()]).toEqual([SKYDNS])
   })
 
-  test('within one layout leaves the order: no record goes before its address', async () => {
+  test('preserves the removal order: the record stays if its address cannot be removed', async () => {
     const { store, registration } = await registered({ refreshMs: 100_000 })
     refuses(store, `remove ${API_ADDRESS}`)
     expect(await registration.close(true, 30_000)).toBe(false)
     expect([...store.keys.keys()]).toEqual([API_META, API_ADDRESS])
   })
 
-  test('is told once for all instances that share it', () => {
+  test('is logged once for all instances that share it', () => {
     const lines: string[] = []
     const take = (_: object, line: string): void => void lines.push(line)
     const outages = new OutageLog({ debug: take, info: take, warn: take })
@@ -219,7 +222,7 @@ describe('a key that the store refuses', () => {
     expect(lines).toHaveLength(10_002)
   })
 
-  test('may be one where a directory is in the way: nothing is removed, and nothing ends', async () => {
+  test('is left in place without a crash if it is a directory where the address belongs', async () => {
     const { store, registration } = registrationRig({ refreshMs: 100_000 })
     registration.setDesired({ ...API, status: 'draining' })
     await registration.settled()
@@ -232,7 +235,7 @@ describe('a key that the store refuses', () => {
   })
 })
 
-test('a port within the container that changes is told to all instances', async () => {
+test('a changed container port is written to the key that all instances share', async () => {
   const { store, registration } = registrationRig({ layouts: ['backends'] })
   registration.setDesired(API, 8080)
   await registration.settled()

@@ -1,4 +1,4 @@
-/** Where the container engine is, which version of its API is spoken, and what Podman says otherwise than Docker. */
+/** Tests the container engine's address, API version negotiation, and the differences between Podman and Docker. */
 import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:https'
 import { join } from 'node:path'
@@ -21,18 +21,18 @@ test.each([
   ['docker.local:4243', 'http://docker.local:4243'],
   ['http://[::1]:1/', 'http://[::1]:1'],
   ['https://docker.local', 'https://docker.local:2376'],
-])('an engine at %s', (text, origin) => expect(engineTarget(text).origin).toBe(origin))
+])('parses the engine address %s', (text, origin) => expect(engineTarget(text).origin).toBe(origin))
 
-test('with certificates it is asked by TLS, at the port for that', () => {
+test('uses HTTPS and port 2376 when certificates are given', () => {
   expect(engineTarget('tcp://10.0.0.1', { ca: 'x' })).toMatchObject({ origin: 'https://10.0.0.1:2376' })
 })
 
-test.each(['/run/docker.sock', 'unix:///run/docker.sock'])('a socket at %s', (text) => {
+test.each(['/run/docker.sock', 'unix:///run/docker.sock'])('parses %s as a Unix socket', (text) => {
   expect(engineTarget(text)).toMatchObject({ options: { socketPath: '/run/docker.sock' } })
 })
 
 test.each(['ssh://host', 'tcp://', 'unix://x', 'tcp://h:99999', 'npipe:////./pipe/docker_engine', ''])(
-  'a target that is no engine is refused: "%s"',
+  'rejects the invalid engine address "%s"',
   (text) => {
     expect(() => new Engine(text)).toThrow(expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }))
   },
@@ -46,19 +46,21 @@ test.each([
   [{ ApiVersion: 1.41 }, ''],
   [{ ApiVersion: '../x' }, ''],
   [null, ''],
-])('of an engine that speaks %j paths begin with "%s"', (said, path) => expect(versionPath(said)).toBe(path))
+])('for an engine that reports the version %j, API paths begin with "%s"', (said, path) =>
+  expect(versionPath(said)).toBe(path),
+)
 
 test.each([
   [{ ApiVersion: '1.41' }, '/v1.41/containers/json'],
   [undefined, '/containers/json'],
-])('what it says of its version is asked before anything else: %j', async (version, path) => {
+])('requests /version before any other call (response: %j)', async (version, path) => {
   const fake = await FakeEngine.start()
   fake.version = version
   await new Engine(fake.path).list(never)
   expect(fake.paths).toEqual(['/version', path])
 })
 
-test('an engine behind TLS is asked with the certificates of a folder', async () => {
+test('connects to an engine over TLS with the certificates from a directory', async () => {
   const authority = new TestAuthority()
   const pair = authority.issue()
   const folder = await scratchDir()
@@ -80,7 +82,7 @@ test('an engine behind TLS is asked with the certificates of a folder', async ()
   })
 })
 
-test('a folder without certificates is told by its name', async () => {
+test('the error for a directory without certificates names the directory', async () => {
   const folder = await scratchDir()
   expect(() => readEngineTls(folder)).toThrow(
     `"${folder}" has no ca.pem or cert.pem: set DOCKER_CERT_PATH to their folder`,
@@ -101,9 +103,9 @@ test.each([
     { Type: 'network', Action: 'connect', Actor: { ID: 'a', Attributes: { name: 'n' } } },
     { id: 'a', isRemoval: false },
   ],
-])('events of %s: %j', (_, said, event) => expect(parseEvent(said)).toEqual(event))
+])('parses an event from %s: %j', (_, said, event) => expect(parseEvent(said)).toEqual(event))
 
-test("Podman's names for what happens take a container out, and its answer about one that is gone", async () => {
+test('deregisters a container on Podman\'s "died" event, also if Podman no longer knows the container', async () => {
   const { fake, follower, has, lacks } = await followerRig()
   const [web, api] = [fake.run(WEB), fake.run({ name: 'api', ports: { '80/tcp': 9_000 } })]
   await follower.start()

@@ -1,4 +1,4 @@
-/** One registrator under each host name, and what an earlier one left behind. */
+/** Tests the lock that allows one registrator per host name, and the cleanup of keys that an earlier registrator left behind. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { type AgentLog, SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
@@ -22,7 +22,7 @@ function owner(store: FakeKeyStore, ttl = 1, log: AgentLog = SILENT): HostLock {
   return hostLock
 }
 
-test('the name is taken, kept, and given back', async () => {
+test('the host lock is acquired, refreshed and released', async () => {
   const store = new FakeKeyStore()
   const hostLock = owner(store)
   await hostLock.claim(never)
@@ -33,13 +33,13 @@ test('the name is taken, kept, and given back', async () => {
   expect(store.keys.size).toBe(0)
 })
 
-test('a second one under the same name is refused while the first is alive', async () => {
+test('a second registrator with the same host name is refused while the first is alive', async () => {
   const store = new FakeKeyStore()
   await owner(store).claim(never)
   await expect(owner(store).claim(never)).rejects.toMatchObject({ code: 'MUSTER_REGISTER_DUPLICATE_AGENT' })
 })
 
-test('after a kill the next one waits for the old TTL, and takes over', async () => {
+test('a new registrator waits for the lock of a killed one to expire, then takes over', async () => {
   const store = new FakeKeyStore()
   store.keys.set(KEY, JSON.stringify({ id: 'dead', ttl: 1 }))
   const claimed = owner(store).claim(never)
@@ -49,7 +49,7 @@ test('after a kill the next one waits for the old TTL, and takes over', async ()
   expect(store.keys.get(KEY)).not.toContain('dead')
 })
 
-test('a store that is away is waited for, until told to end', async () => {
+test('claim() waits for an unreachable store until it is aborted', async () => {
   const store = new FakeKeyStore()
   store.goAway()
   const claimed = owner(store).claim(never)
@@ -63,7 +63,7 @@ test('a store that is away is waited for, until told to end', async () => {
   await expect(other).rejects.toThrow('enough')
 })
 
-test('an agent that loses its name says so once, leaves it to the other, and takes it again when it is free', async () => {
+test('an agent that loses its lock logs once, leaves it to the new holder, and reacquires it when free', async () => {
   const store = new FakeKeyStore()
   const lines: string[] = []
   const hostLock = owner(store, 1, { ...SILENT, warn: (_, line) => void lines.push(line) })
@@ -81,7 +81,7 @@ test('an agent that loses its name says so once, leaves it to the other, and tak
   expect(lines).toHaveLength(1)
 })
 
-test('after a kill -9 the next one has the name, and announces all, before any entry expires', async () => {
+test('after a kill -9, the next registrator gets the lock and registers everything before any key expires', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] })
   onTestFinished(() => void vi.useRealTimers())
   const store = new FakeKeyStore()

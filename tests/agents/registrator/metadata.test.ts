@@ -1,4 +1,4 @@
-/** What containers say of themselves, by registrator's rules. */
+/** Tests how services are derived from container labels and environment variables, following registrator's rules. */
 import { describe, expect, test } from 'vitest'
 import type { Container } from '../../../src/agents/registrator/container.ts'
 import { type ContainerRules, servicesOf } from '../../../src/agents/registrator/metadata.ts'
@@ -40,14 +40,14 @@ function services(given: Given, rules: Partial<ContainerRules> = {}, linked?: Co
   return servicesOf(container(given), { ...RULES, ...rules }, linked).services
 }
 
-describe('names and ids', () => {
-  test('are those of image and container when nothing is said', () => {
+describe('service names and ids', () => {
+  test('default to the image name and the container name', () => {
     expect(services({})).toMatchObject([
       { name: 'nginx', id: 'h1:web:80', host: '10.0.0.5', port: 32_768, exposedPort: 80, tags: [], attrs: {} },
     ])
   })
 
-  test('of several ports have the port behind the name, unless the port has one of its own', () => {
+  test('get a port suffix when there are several ports, unless the port has its own name', () => {
     const ports = { ...PUBLISHED, '443/tcp': [{ HostPort: '32769' }], '53/udp': [{ HostPort: '53' }] }
     const found = services({ ports, env: ['SERVICE_NAME=web', 'SERVICE_443_NAME=secure'] })
     expect(found.map(({ name, id }) => `${name} ${id}`)).toEqual([
@@ -58,7 +58,7 @@ describe('names and ids', () => {
     expect(found[0]?.tags).toEqual(['udp'])
   })
 
-  test('are what SERVICE_NAME and SERVICE_ID say; a second one of both is left out', () => {
+  test('come from SERVICE_NAME and SERVICE_ID, and a duplicate pair is skipped', () => {
     expect(services({ env: ['SERVICE_NAME=a', 'SERVICE_ID=b'] })).toMatchObject([{ name: 'a', id: 'b' }])
     const ports = { '80/tcp': [{ HostPort: '1' }], '81/tcp': [{ HostPort: '2' }] }
     const env = ['SERVICE_80_NAME=a', 'SERVICE_81_NAME=a', 'SERVICE_ID=b']
@@ -67,7 +67,7 @@ describe('names and ids', () => {
     expect(notes).toEqual(['not registered: port 81 would be a second "b" of "a"'])
   })
 
-  test('labels win over the environment, the port over the whole', () => {
+  test('prefer labels to environment variables, and per-port settings to container-wide ones', () => {
     const given = {
       labels: { SERVICE_NAME: 'label', SERVICE_X: 'l', SERVICE_80_Y: 'l' },
       env: ['SERVICE_NAME=env', 'SERVICE_X=e', 'SERVICE_80_NAME=port', 'SERVICE_80_Y=e', 'SERVICE_443_X=other'],
@@ -75,14 +75,14 @@ describe('names and ids', () => {
     expect(services(given)).toMatchObject([{ name: 'port', attrs: { x: 'l', y: 'l' } }])
   })
 
-  test('are needed with -explicit', () => {
+  test('must be set for a container to be registered with -explicit', () => {
     expect(services({}, { explicit: true })).toEqual([])
     expect(services({ env: ['SERVICE_NAME=a'] }, { explicit: true })).toHaveLength(1)
   })
 })
 
-describe('metadata', () => {
-  test('blanks in tags stay', () => {
+describe('container metadata', () => {
+  test('keeps whitespace in tags', () => {
     expect(services({ env: ['SERVICE_TAGS=rule=Host: a, b ,,'] })).toMatchObject([{ tags: ['rule=Host: a', ' b '] }])
   })
 
@@ -93,7 +93,7 @@ describe('metadata', () => {
     ])
   })
 
-  test('comes from the environment only if it is a setting, or the variable is named', () => {
+  test('is read from the environment only for known settings and explicitly listed variables', () => {
     const env = [
       'SERVICE_NAME=web',
       'SERVICE_PASSWORD=Zq9',
@@ -109,41 +109,41 @@ describe('metadata', () => {
     expect(services({ env }, { envAttrs: 'all' })[0]?.attrs).toEqual({ password: 'Zq9', dsn: 'Zq9', v: '2' })
   })
 
-  test('takes a container or a port out', () => {
+  test('excludes a container or a port with SERVICE_IGNORE', () => {
     expect(services({ env: ['SERVICE_IGNORE=true'] })).toEqual([])
     const ports = { ...PUBLISHED, '81/tcp': [{ HostPort: '2' }] }
     expect(services({ ports, env: ['SERVICE_81_IGNORE=1'] }).map(({ id }) => id)).toEqual(['h1:web:80'])
   })
 })
 
-describe('addresses', () => {
-  test('are those that ports are bound to, or the one that is given', () => {
+describe('service addresses', () => {
+  test("default to the port's bound address, unless an IP is given", () => {
     const bound = { '80/tcp': [{ HostIp: '10.1.1.1', HostPort: '1' }] }
     expect(services({ ports: bound })).toMatchObject([{ host: '10.1.1.1', port: 1 }])
     expect(services({ ports: bound }, { ip: '9.9.9.9' })).toMatchObject([{ host: '9.9.9.9' }])
   })
 
-  test('of ports that are not published do not exist, but with -internal', () => {
+  test('are registered for unpublished ports only with -internal', () => {
     const ports = { '80/tcp': null }
     expect(services({ ports })).toEqual([])
     expect(services({ ports }, { internal: true })).toMatchObject([{ host: '172.17.0.2', port: 80 }])
     expect(services({ ports, mode: 'net' }, { internal: true })).toMatchObject([{ host: '172.18.0.9' }])
   })
 
-  test('come from a label, without its mask', () => {
+  test('can come from a label, with the netmask removed', () => {
     expect(services({ labels: { ip: '10.7.0.1/24' } }, { ipLabel: 'ip' })).toMatchObject([{ host: '10.7.0.1' }])
     expect(services({}, { ipLabel: 'ip' })).toMatchObject([{ host: '10.0.0.5' }])
   })
 
-  test("are the host's on its network, and another container's on that one's", () => {
+  test("are the host's in host network mode, and the other container's in container network mode", () => {
     expect(services({ ports: {}, exposed: ['80/tcp'], mode: 'host' })).toMatchObject([{ host: '10.0.0.5', port: 80 }])
     const given = { ports: {}, exposed: ['80/tcp'], mode: 'container:other' }
     expect(services(given, {}, container({}))).toMatchObject([{ host: '172.17.0.2', port: 80 }])
   })
 })
 
-describe('checks', () => {
-  test('are paths at the address that is announced, with times as Go writes them', () => {
+describe('health checks from container metadata', () => {
+  test('resolve paths against the registered address, and accept Go durations', () => {
     const env = [
       'SERVICE_CHECK_HTTP=/health',
       'SERVICE_CHECK_INTERVAL=1m30s',
@@ -162,13 +162,13 @@ describe('checks', () => {
     ])
   })
 
-  test('by commands run only where that is allowed', () => {
+  test('run commands only if command checks are allowed', () => {
     const env = ['SERVICE_CHECK_CMD=probe $SERVICE_IP $SERVICE_PORT']
     expect(services({ env })[0]?.check).toBeUndefined()
     expect(services({ env }, { allowsCommands: true })).toMatchObject([{ check: { cmd: 'probe 10.0.0.5 32768' } }])
   })
 
-  test('of its own come before HEALTHCHECK, and that before the one for all', () => {
+  test('take precedence over HEALTHCHECK, which takes precedence over the default check', () => {
     expect(services({ health: 'healthy' }, { checkDefault: { tcp: true } })).toMatchObject([{ checkedElsewhere: true }])
     expect(services({ health: 'healthy' }, { checkDefault: { tcp: true } })[0]?.check).toBeUndefined()
     expect(services({}, { checkDefault: { tcp: true } })).toMatchObject([
@@ -178,7 +178,7 @@ describe('checks', () => {
     expect(services(own)).toMatchObject([{ check: { tcp: 'true' }, checkedElsewhere: false }])
   })
 
-  test('for all are not for UDP, where nobody would answer, unless they look elsewhere', () => {
+  test('skip the default check for UDP ports, unless it targets another address', () => {
     const ports = { '53/udp': [{ HostPort: '53' }] }
     for (const checkDefault of [{ tcp: true }, { http: '/health' }])
       expect(services({ ports }, { checkDefault })[0]?.check).toBeUndefined()
@@ -186,7 +186,7 @@ describe('checks', () => {
     expect(services({ ports }, { checkDefault: elsewhere })).toMatchObject([{ check: elsewhere }])
   })
 
-  test('end an instance that was critical for too long, after the time for all or their own', () => {
+  test('use the default deregisterAfter unless the container sets its own', () => {
     const rules = { checkDefault: { tcp: true }, deregisterAfter: 60 }
     expect(services({}, rules)).toMatchObject([{ check: { tcp: true, deregisterAfter: 60 } }])
     const env = ['SERVICE_CHECK_HTTP=/']
@@ -195,7 +195,7 @@ describe('checks', () => {
     expect(services({ env }, rules)).toMatchObject([{ check: { deregisterAfter: 300 } }])
   })
 
-  test('cannot keep the agent busy: their times have bounds', () => {
+  test('clamp the interval to at least 1 s and the timeout to at most 60 s', () => {
     const env = ['SERVICE_CHECK_TCP=true', 'SERVICE_CHECK_INTERVAL=10ms', 'SERVICE_CHECK_TIMEOUT=24h']
     const { services: kept, notes } = servicesOf(container({ env }), RULES, undefined)
     expect(kept).toMatchObject([{ check: { interval: 1, timeout: 60 } }])
@@ -214,7 +214,7 @@ describe('checks', () => {
     ['INITIAL_STATUS=ok', 'SERVICE_CHECK_INITIAL_STATUS is "ok": expected passing or critical'],
     ['HTTPS=ftp://a', 'SERVICE_CHECK_HTTPS is neither a path nor a URL'],
     ['TTL=30s', 'SERVICE_CHECK_TTL works only with Consul'],
-  ])('what cannot be read is named, and the service stays: %s', (pair, note) => {
+  ])('report and ignore an invalid setting, and keep the service: %s', (pair, note) => {
     const tcp = /^(HTTPS|TTL)/.test(pair) ? [] : ['SERVICE_CHECK_TCP=true']
     const { services: kept, notes } = servicesOf(
       container({ env: [`SERVICE_CHECK_${pair}`, ...tcp] }),
@@ -225,7 +225,7 @@ describe('checks', () => {
     expect(notes).toEqual([`ignored: ${note}`])
   })
 
-  test("an empty label takes the image's check back, and Consul's words for yes are taken", () => {
+  test('are disabled by an empty label, and accept "yes" or an address for SERVICE_CHECK_TCP', () => {
     const env = ['SERVICE_CHECK_HTTP=/health']
     expect(services({ env, labels: { SERVICE_CHECK_HTTP: '' } })[0]?.check).toBeUndefined()
     expect(services({ env: ['SERVICE_CHECK_TCP=yes'] })).toMatchObject([{ check: { tcp: 'true' } }])

@@ -1,7 +1,7 @@
 /**
- * Containers in, keys out: what the old registrator writes, by its source and its documentation.
+ * Tests that containers produce the keys that the original registrator writes, according to its source and documentation.
  *
- * Each row is a container on an engine that the test plays, the words of a command line, and every address that stands in the store then.
+ * Each row has a container on a fake engine, the command-line options, and all addresses expected in the store.
  */
 import { describe, expect, test } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
@@ -302,9 +302,9 @@ describe.each([
   ['addresses', ADDRESSES],
   ['registries', REGISTRIES],
   ['health', HEALTH],
-])('%s', (_, rows) => {
+])('compatibility with the original registrator: %s', (_, rows) => {
   test.each(rows.map(([what, said, keys, words]) => ({ what, said, keys, words })))(
-    '$what',
+    'writes the expected keys for the case $what',
     async ({ said, keys, words }) => expect(await keysFor(said, words)).toEqual(keys),
   )
 })

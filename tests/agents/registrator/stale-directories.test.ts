@@ -1,4 +1,4 @@
-/** Which entries in nested directories a registrator takes for its own. */
+/** Tests which entries in nested directories a registrator treats as its own. */
 import { expect, onTestFinished, test } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
@@ -9,7 +9,7 @@ import { FakeKeyStore } from '../../support/fake-key-store.ts'
 
 const ID = 'h1:web:80'
 
-test('what another registrator of this host announces in a directory below is not taken for stale', async () => {
+test('entries of another registrator on this host under a nested prefix are not removed as stale', async () => {
   const store = new FakeKeyStore()
   const agent = new Agent({
     store,

@@ -1,4 +1,7 @@
-/** Files follow the store: every change, soon, seldom under a storm, and the last good file through every failure. */
+/**
+ * Tests that rendered files follow the store promptly, that bursts of changes are coalesced, and that the last good file survives every
+ * failure.
+ */
 import { chmod, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { renderPages } from '../../../src/agents/render/status-pages.ts'
@@ -29,7 +32,7 @@ function stateOf({ agent }: RenderRig, at = 0) {
   return job.state
 }
 
-test('a file shows what there is, then what it becomes, and the index moves with it', async () => {
+test('renders the current keys, follows changes, and advances the last index', async () => {
   const rig = await startRenderRig()
   await rig.client.set('/s/a', '1')
   await rig.template('web', LIST, 'keys = ["/s"]')
@@ -44,7 +47,7 @@ test('a file shows what there is, then what it becomes, and the index moves with
   expect(stateOf(rig)).toMatchObject({ error: undefined, failures: 0, replaced: 3 })
 })
 
-test('keys are seen without the prefix, from several places', async () => {
+test('templates see keys from several paths, relative to the prefix', async () => {
   const rig = await startRenderRig()
   await rig.client.set('/prod/app/name', 'shop')
   await rig.client.set('/prod/db/url', 'db:5432')
@@ -53,7 +56,7 @@ test('keys are seen without the prefix, from several places', async () => {
   await until(rig, 'app', 'shop db:5432')
 })
 
-test('a file of no keys is made once, and when the directory is read again', async () => {
+test('a template without keys is rendered at startup and when the config directory is reread', async () => {
   const rig = await startRenderRig()
   await rig.template('web', 'one', '')
   rig.follow()
@@ -64,7 +67,7 @@ test('a file of no keys is made once, and when the directory is read again', asy
   expect(rig.agent.jobs.map(({ resource }) => rig.agent.seenIndex(resource))).toEqual([0])
 })
 
-test('a file in sync is neither replaced nor reloaded', async () => {
+test('an up-to-date file is neither replaced nor reloaded', async () => {
   const rig = await startRenderRig()
   await rig.client.set('/s/a', '1')
   await rig.template('web', LIST, `keys = ["/s"]\nreload_cmd = "echo x >>${rig.path('reloads')}"`)
@@ -78,7 +81,7 @@ test('a file in sync is neither replaced nor reloaded', async () => {
   await eventually('the reload', async () => (await rig.read('reloads')) === 'x\n')
 })
 
-test('a thousand changes in a second end in a handful of reloads, and the last state', async () => {
+test('a thousand changes in one second cause only a few reloads and end with the latest value', async () => {
   const rig = await startRenderRig()
   await rig.template('web', '{{getv "/s/n"}}', `keys = ["/s"]\nreload_cmd = "echo x >>${rig.path('reloads')}"`)
   await rig.client.set('/s/n', 'first')
@@ -99,8 +102,8 @@ function until10(atMs: number): Promise<boolean> {
   return eventually('its moment', () => performance.now() >= atMs)
 }
 
-describe('the last good file stays', () => {
-  test('when the template breaks, and the message names file, line and construct; a mended one counts', async () => {
+describe('the last good file', () => {
+  test('is kept on a template syntax error, which names the file and line, until the template is fixed', async () => {
     const rig = await followList()
     await writeFile(rig.path('templates/web.tmpl'), 'x\n{{range gets "/s/*"}}')
     await rig.client.set('/s/b', '2')
@@ -113,7 +116,7 @@ describe('the last good file stays', () => {
     await eventually('the word of it', () => rig.log.lines.includes('info working again'))
   })
 
-  test('when the template is no text, or nothing at all', async () => {
+  test('is kept when the template is not UTF-8 or is empty', async () => {
     const rig = await followList()
     await writeFile(rig.path('templates/web.tmpl'), Buffer.from('# gr\xfcn', 'latin1'))
     await rig.client.set('/s/b', '2')
@@ -126,7 +129,7 @@ describe('the last good file stays', () => {
     await until(rig, 'web', '1;2;')
   })
 
-  test('when a key is missing, and its index does not move', async () => {
+  test('is kept when a key is missing, and the last index does not advance', async () => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', '1')
     await rig.template('web', '{{getv "/s/a"}}', 'keys = ["/s"]')
@@ -142,14 +145,14 @@ describe('the last good file stays', () => {
     expect(await rig.read('web')).toBe('1')
   })
 
-  test('unless the resource says that a missing key is empty', async () => {
+  test('is not kept for a missing key if error_on_missing_key is false', async () => {
     const rig = await startRenderRig()
     await rig.template('web', '[{{getv "/s/a"}}]', 'keys = ["/s"]\nerror_on_missing_key = false')
     rig.follow()
     await until(rig, 'web', '[]')
   })
 
-  test('when the check refuses it, which sees the new file; what it printed is in the message', async () => {
+  test("is kept when check_cmd rejects the new file, and the error includes the command's output", async () => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', 'good')
     await rig.template(
@@ -170,7 +173,7 @@ describe('the last good file stays', () => {
     await eventually('no error', () => stateOf(rig).error === undefined)
   })
 
-  test('when the check takes too long, and nothing of it is left', async () => {
+  test("is not replaced when check_cmd times out, and the command's children are killed", async () => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', '1')
     const check = `sleep 600 & echo $! >${rig.path('pid')}; wait; : {{.src}}`
@@ -183,7 +186,7 @@ describe('the last good file stays', () => {
     expect(await rig.read('web')).toBeUndefined()
   })
 
-  test('when the store is away, and it says so; what happened meanwhile shows when it is back', async () => {
+  test('is kept with a warning while the store is unreachable, and is updated when the store is back', async () => {
     const rig = await followList()
     rig.takeStoreAway()
     await eventually('the word of it', () => rig.store.state.reachable === false)
@@ -196,7 +199,7 @@ describe('the last good file stays', () => {
     expect(rig.log.lines).toContain('info the store answers again')
   })
 
-  test('when nobody can say what the cluster has agreed on: what one server knows may be older than the file', async () => {
+  test("is kept while the cluster has no leader, because a member's data may be older than the file", async () => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', 'older')
     await rig.template('web', LIST, 'keys = ["/s"]')
@@ -213,7 +216,7 @@ describe('the last good file stays', () => {
     expect(stateOf(rig).replaced).toBe(1)
   })
 
-  test('when the history was lost meanwhile (error 401): then everything is read again', async () => {
+  test('is updated by rereading all keys when the event history was lost (error 401)', async () => {
     const rig = await followList({
       storeOptions: { history: { ...HISTORY_LIMITS_DEFAULT, eventsMax: 10, memoryEventsMax: 10 } },
     })
@@ -231,7 +234,7 @@ describe('the last good file stays', () => {
   })
 })
 
-test('the same trouble reads the same each time, and is said once, though the new file has another name each time', async () => {
+test('a repeated check failure is logged once, although the staged file has a new name each time', async () => {
   const rig = await startRenderRig()
   await rig.client.set('/s/a', '1')
   await rig.template('web', LIST, 'keys = ["/s"]\ncheck_cmd = "echo wrong in {{.src}}; false"')
@@ -242,7 +245,7 @@ test('the same trouble reads the same each time, and is said once, though the ne
 })
 
 describe('a reload', () => {
-  test('that fails is owed until one succeeds, though the file is in sync by then', async () => {
+  test('is retried after a failure until it succeeds, although the file is already up to date', async () => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', '1')
     await rig.template('web', LIST, `keys = ["/s"]\nreload_cmd = "test -e ${rig.path('ready')}"`)
@@ -255,7 +258,7 @@ describe('a reload', () => {
     expect(stateOf(rig)).toMatchObject({ owesReload: false, replaced: 1, reloads: 1 })
   })
 
-  test('of nobody does not count', async () => {
+  test('is not counted when there is no child process to signal', async () => {
     const rig = await startRenderRig({ reloadPorts: { notifyChild: async () => false } })
     await rig.client.set('/s/a', '1')
     await rig.template('web', LIST, 'keys = ["/s"]')
@@ -263,17 +266,17 @@ describe('a reload', () => {
     expect(stateOf(rig)).toMatchObject({ replaced: 1, reloads: 0, owesReload: false })
   })
 
-  test('goes to the child with the signal of the resource', async () => {
+  test("sends the resource's reload_signal to the child process", async () => {
     const told: (string | undefined)[] = []
-    const reloadPorts = { tellChild: async (signal?: string) => told.push(signal) > 0 }
+    const reloadPorts = { notifyChild: async (signal?: string) => told.push(signal) > 0 }
     await followList({ reloadPorts }, 'reload_signal = "usr1"')
     await eventually('the signal', () => told.length > 0)
     expect(told).toEqual(['SIGUSR1'])
   })
 })
 
-describe('the file', () => {
-  test('keeps its mode, a backup is kept, and nothing is left beside it', async () => {
+describe('the destination file', () => {
+  test('keeps its mode and gets a backup, and no temporary file is left behind', async () => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', '1')
     await rig.template('web', LIST, 'keys = ["/s"]\nbackup = true')
@@ -287,7 +290,7 @@ describe('the file', () => {
     expect((await readdir(rig.folder)).toSorted()).toEqual(['conf.d', 'templates', 'web', 'web.bak'])
   })
 
-  test('is left alone with noop', async () => {
+  test('is not written with noop', async () => {
     const rig = await startRenderRig({ settings: { noop: true } })
     await rig.client.set('/s/a', '1')
     await rig.template('web', LIST, `keys = ["/s"]\nreload_cmd = "echo x >${rig.path('reloads')}"`)
@@ -305,8 +308,8 @@ describe('the file', () => {
   })
 })
 
-describe('the directory', () => {
-  test('is read again on demand: what is new is made, what is gone is left, what is broken changes nothing', async () => {
+describe('the config directory', () => {
+  test('on a reread, adds new resources, drops removed ones, and keeps the old settings of broken ones', async () => {
     const rig = await followList()
     await rig.client.set('/t/b', '2')
     await rig.template('two', '{{getv "/t/b"}}', 'keys = ["/t"]')
@@ -331,7 +334,7 @@ describe('the directory', () => {
   })
 })
 
-test('where there is nothing to follow it is said, and waited', async () => {
+test('warns and keeps running when there is no template resource, or none with keys', async () => {
   const rig = await startRenderRig()
   rig.follow()
   const empty = 'warn there is no template resource (conf.d/*.toml): nothing to do'
@@ -342,7 +345,7 @@ test('where there is nothing to follow it is said, and waited', async () => {
   expect(rig.log.lines).toContain('warn no template resource has keys: the files are written once and not updated')
 })
 
-test('a directory whose only resource is broken is not called empty', async () => {
+test('a config directory whose only resource is invalid is not reported as empty', async () => {
   const rig = await startRenderRig()
   await writeFile(rig.path('conf.d/bad.toml'), '[template]\nsrc = 1')
   rig.follow()
@@ -350,7 +353,7 @@ test('a directory whose only resource is broken is not called empty', async () =
   expect(rig.log.lines.filter((line) => line.includes('no template resource'))).toEqual([])
 })
 
-test('every so often: a directory that was read again is looked at at once', async () => {
+test('interval mode: renders immediately after the config directory is reread', async () => {
   const rig = await startRenderRig()
   await rig.client.set('/s/a', '1')
   await rig.template('web', LIST, 'keys = ["/s"]')
@@ -363,7 +366,7 @@ test('every so often: a directory that was read again is looked at at once', asy
   await looking
 })
 
-test('every so often: a failure is tried again much sooner, by the way of those that watch', async () => {
+test('interval mode: retries a failure without waiting for the next interval', async () => {
   const rig = await startRenderRig()
   await rig.client.set('/s/a', '1')
   await rig.template('web', LIST, `keys = ["/s"]\nreload_cmd = "test -e ${rig.path('ready')}"`)
@@ -375,8 +378,8 @@ test('every so often: a failure is tried again much sooner, by the way of those 
   await looking
 })
 
-describe('once', () => {
-  test('is false when a file could not be made; the others are made all the same', async () => {
+describe('agent.once()', () => {
+  test('returns false when a file cannot be rendered, but still renders the others', async () => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', '1')
     await rig.template('bad', '{{getv "/s/none"}}', 'keys = ["/s"]')
@@ -385,12 +388,12 @@ describe('once', () => {
     expect([await rig.read('bad'), await rig.read('good')]).toEqual([undefined, '1;'])
   })
 
-  test('is false when there is no resource', async () => {
+  test('returns false when there is no template resource', async () => {
     const rig = await startRenderRig()
     expect(await rig.agent.once(rig.over.signal)).toBe(false)
   })
 
-  test('is false when a resource is broken; the others are made all the same, whoever should own them', async () => {
+  test('returns false when a resource is invalid, but renders the others, even with an unknown owner', async () => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', '1')
     await writeFile(rig.path('conf.d/bad.toml'), '[template]\nsrc = "web.tmpl"')

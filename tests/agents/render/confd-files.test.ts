@@ -1,6 +1,6 @@
 /**
- * A directory as confd's users have them: `confd-files.json` holds resource files and templates of the kinds that are public, and what
- * Go's templates with confd's functions make of them. It was recorded once; Go is not needed here.
+ * Tests a config directory like those of confd's users. `confd-files.json` holds resource files and templates modelled on public ones, and
+ * their output from Go's templates with confd's functions. The output was recorded once, so Go is not needed here.
  */
 import { readFileSync } from 'node:fs'
 import { mkdir, stat, writeFile } from 'node:fs/promises'
@@ -34,7 +34,7 @@ const REFUSED: Readonly<Record<string, string>> = {
 }
 
 /** All at once, as they would stand in one directory: none keeps another from being made. */
-test('a directory of public kinds of files is made as confd 0.16 makes it', async () => {
+test('renders a directory of typical public confd resources as confd 0.16 does', async () => {
   const env = { APP: 'shop', NODE: 'node1' }
   const resolver = { addresses: async () => [], services: async () => [] }
   const rig = await startRenderRig({ settings: { host: { env, nowMs: Date.now, resolver, utc: true } } })

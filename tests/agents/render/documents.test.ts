@@ -1,4 +1,4 @@
-/** Templates get documents with their lists, types and hidden names, and never a part of a transaction. */
+/** Tests that templates receive documents with their lists, types and hidden keys, and never see part of a transaction. */
 import { expect, test } from 'vitest'
 import { parseConfdTemplate, renderText } from '../../../src/agents/render/render-text.ts'
 import { put } from '../../support/documents.ts'
@@ -12,7 +12,7 @@ test.for([
   ['{{range $name, $_ := document "/app"}}{{$name}} {{end}}', 'keys = ["/app"]', 'z db l e '],
   ['{{with document "/app/db"}}{{add ._id 1}}{{if .on}}!{{end}}{{end}}', 'keys = ["/app/db"]', '8'],
   ['{{toJSON (tree "/app/l")}} {{ls "/app"}}', 'keys = ["/app"]', '{"0":"no","1":"~"} [db l leader z]'],
-])('%s', async ([source, toml, expected]) => {
+])('renders a stored document with the template %s', async ([source, toml, expected]) => {
   for (const isFollowed of [false, true]) {
     const rig = await startRenderRig()
     await put(rig.client, 'z: 1.10\ndb: {_id: 7, on: false}\nl: [no, ~]\ne: {}')
@@ -49,7 +49,7 @@ test.for([
     'false true true b true',
   ],
   ['{{default 5 .typo}} {{.none | default "a"}} {{default 5 .zero}} {{default true .off}}', '5 a 0.0 false'],
-])('prints %s', async ([source, expected]) => {
+])('renders JSON values as expected in %s', async ([source, expected]) => {
   expect(await renderWithJson(source)).toBe(expected)
 })
 
@@ -68,17 +68,17 @@ test.for([
   'toYAML (map "a" .typo)',
   'join .typo ","',
   'toUpper .typo',
-])('fails to print %s', async (pipeline) => {
+])('fails to print a missing or null value in %s', async (pipeline) => {
   await expect(renderWithJson(`{{${pipeline}}}`)).rejects.toThrow('the value is missing or null')
 })
 
 test.for(['base64Decode "/w=="', 'slice "é" 1', 'add .id 1', 'add .v 1'])(
-  '%s fails, and does not approximate',
+  '%s fails instead of returning an inexact result',
   (pipeline) => expect(renderWithJson(`{{${pipeline}}}`)).rejects.toMatchObject({ code: 'MUSTER_TEMPLATE_FAILED' }),
 )
 
 test.for(['{{atoi $p}}', '{{parseBool $p}}', '{{json $p}}', '{{range $p}}{{end}}', '{{printf "%d" $p}}'])(
-  'the error of %s quotes no value',
+  'the error for %s does not reveal the value',
   (action) =>
     expect(renderWithJson(`{{$p := getv "/password"}}${action}`)).rejects.toMatchObject({
       code: 'MUSTER_TEMPLATE_FAILED',
@@ -86,7 +86,7 @@ test.for(['{{atoi $p}}', '{{parseBool $p}}', '{{json $p}}', '{{range $p}}{{end}}
     }),
 )
 
-test('a document whose shape was not looked for is an error, and not text', async () => {
+test("`document` fails for a path that is not listed in the resource's keys", async () => {
   const rig = await startRenderRig()
   await put(rig.client, 'l: [1]')
   await rig.template('a', '{{document "/app"}}', 'keys = ["/"]')
@@ -94,7 +94,7 @@ test('a document whose shape was not looked for is an error, and not text', asyn
   expect(rig.agent.problem).toContain('add it to the keys of the resource')
 })
 
-test('hidden names that come and go arrive with the rest of their transaction', async () => {
+test('added and removed hidden keys are rendered together with the rest of their transaction', async () => {
   const rig = await startRenderRig()
   await rig.template(
     'a',
@@ -112,7 +112,7 @@ test('hidden names that come and go arrive with the rest of their transaction', 
   expect(rig.agent.resyncs).toBe(0)
 })
 
-test('with more hidden names than a stream can follow, the file stays and plain keys go on', async () => {
+test('a document with too many hidden keys for one stream stops updating, but other templates continue', async () => {
   const rig = await startRenderRig()
   await put(rig.client, JSON.stringify({ n: 1, l: Array(1000).fill({ _id: 1 }) }))
   await rig.template('a', '{{(document "/app").n}}', 'keys = ["/app"]')

@@ -1,4 +1,4 @@
-/** A feed is what the store holds, also when events come thicker than they can be taken. */
+/** Tests that a feed reflects the store, even when events arrive faster than they can be processed. */
 import { expect, test } from 'vitest'
 import { type FeedSource, PathFeed } from '../../../src/agents/render/feed.ts'
 import { ApiError } from '../../../src/client/errors.ts'
@@ -30,7 +30,7 @@ function sourceAt(index: () => number | undefined) {
 
 const { signal } = new AbortController()
 
-test('many views between two renderings are passed over by reading; those events then wake nobody', async () => {
+test('skips a backlog of updates by reading the store, and does not notify listeners of skipped events', async () => {
   const { source, reads } = sourceAt(() => 1_000)
   const feed = new PathFeed('/d', source)
   let told = 0
@@ -47,7 +47,7 @@ test('many views between two renderings are passed over by reading; those events
   expect(reads).toEqual([1_000])
 })
 
-test('a view that was read anew counts, whatever was read before: it may be another cluster', async () => {
+test('accepts a freshly read view with a lower index, because it may come from another cluster', async () => {
   const feed = new PathFeed('/d', sourceAt(() => 1_000).source)
   for (let index = 1; index <= 30; index += 1) feed.update(viewAt(index))
   await feed.catchUp(signal)
@@ -55,7 +55,7 @@ test('a view that was read anew counts, whatever was read before: it may be anot
   expect(feed.snapshot()).toMatchObject({ index: 5, values: new Map([['/d/n', '5']]) })
 })
 
-test('few views are as they are, and a store that does not answer changes nothing', async () => {
+test('does not read the store for a small backlog, and keeps the latest view if the read fails', async () => {
   let at: number | undefined = 50
   const { source, reads } = sourceAt(() => at)
   const feed = new PathFeed('/d', source)
@@ -68,7 +68,7 @@ test('few views are as they are, and a store that does not answer changes nothin
   expect(feed.snapshot()?.values.get('/d/n')).toBe('40')
 })
 
-test('what ended the following is told until there is a view again', () => {
+test('snapshot() throws the watch error until a new view arrives', () => {
   const feed = new PathFeed('/d', sourceAt(() => 1).source)
   expect(feed.snapshot()).toBeUndefined()
   const problem = new ApiError(401, 110, 'The request requires user authentication', 'Insufficient credentials', 0)

@@ -1,4 +1,4 @@
-/** When one template is looked at: after changes, after failures, and never twice at a time. */
+/** Tests when a template is rendered: after changes, after failures, and never concurrently. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { FileGroup } from '../../../src/agents/render/file-group.ts'
 import type { KeySource } from '../../../src/agents/render/key-source.ts'
@@ -33,7 +33,7 @@ const RESOURCE = parseResource(
   },
 )
 
-test('a change that comes while a retry is under way waits for it, and is looked at afterwards', async () => {
+test('a change during a retry is rendered only after the retry finishes', async () => {
   const release = Promise.withResolvers<void>()
   let looks = 0
   let inside = 0
@@ -66,7 +66,7 @@ test('a change that comes while a retry is under way waits for it, and is looked
   await group.stop()
 })
 
-test('one that was stopped asks for nothing more, whoever wants an attempt', async () => {
+test('a stopped file group makes no further render attempts', async () => {
   let asked = 0
   const keys: KeySource = {
     async prepare() {

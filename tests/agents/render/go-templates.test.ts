@@ -1,6 +1,6 @@
 /**
- * Templates print what Go prints: `go-templates.json` holds what Go 1.19 made of them, with confd's functions. It was recorded
- * once; Go is not needed here.
+ * Tests that templates produce the same output as in Go. `go-templates.json` holds the output of Go 1.19 with confd's functions. It was
+ * recorded once, so Go is not needed here.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -72,20 +72,23 @@ function render(template: string): Promise<string> {
 
 const isPrinted = ({ name, error }: Recorded): boolean => error === undefined || name in OTHER_OUTPUT
 
-test.each(cases.filter(isPrinted))('$name', async ({ name, template, output = '' }) => {
-  if (WRONG_FORMATS.includes(name)) {
-    for (const [action] of template.matchAll(/\{\{.*?\}\}/g))
-      if (!action.includes('100%%')) await expect(render(action), action).rejects.toThrow('error calling printf')
-    return
-  }
-  const rewrite = WITH_DEFAULT[name]
-  if (rewrite !== undefined) await expect(render(template)).rejects.toThrow('the value is missing or null')
-  const source = rewrite === undefined ? template : template.split(rewrite[0]).join(rewrite[1])
-  expect(await render(source)).toBe(OTHER_OUTPUT[name]?.(output) ?? output)
-})
+test.each(cases.filter(isPrinted))(
+  "matches Go's output, apart from documented differences: $name",
+  async ({ name, template, output = '' }) => {
+    if (WRONG_FORMATS.includes(name)) {
+      for (const [action] of template.matchAll(/\{\{.*?\}\}/g))
+        if (!action.includes('100%%')) await expect(render(action), action).rejects.toThrow('error calling printf')
+      return
+    }
+    const rewrite = WITH_DEFAULT[name]
+    if (rewrite !== undefined) await expect(render(template)).rejects.toThrow('the value is missing or null')
+    const source = rewrite === undefined ? template : template.split(rewrite[0]).join(rewrite[1])
+    expect(await render(source)).toBe(OTHER_OUTPUT[name]?.(output) ?? output)
+  },
+)
 
 test.each(cases.filter((one) => !isPrinted(one)))(
-  '$name is refused, in the same line',
+  'fails on the same line as Go: $name',
   async ({ template, error = '' }) => {
     const line = /^template: t\.tmpl:(\d+)/.exec(error)?.[1]
     await expect((async () => render(template))()).rejects.toMatchObject({

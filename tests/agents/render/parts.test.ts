@@ -1,4 +1,4 @@
-/** The parts below the agent: pauses, patterns, names of hosts, bounds, files, whom to tell. */
+/** Tests the building blocks of the render agent: debouncing, key patterns, host name lookups, limits, commands, reloads and environments. */
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -27,7 +27,7 @@ const QUIET: RenderTextOptions = {
   utc: true,
 }
 
-describe('settling', () => {
+describe('debouncing', () => {
   beforeEach(() => {
     vi.useFakeTimers()
   })
@@ -35,7 +35,7 @@ describe('settling', () => {
     vi.useRealTimers()
   })
 
-  test('runs once when it has been quiet for so long', () => {
+  test('runs once after no change has arrived for the minimum wait', () => {
     const run = vi.fn()
     const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
     debounce.change()
@@ -47,7 +47,7 @@ describe('settling', () => {
     expect([run.mock.calls.length, debounce.waits]).toEqual([1, false])
   })
 
-  test('runs at the latest after the longest wait, however it rains', () => {
+  test('runs after the maximum wait even if changes never stop', () => {
     const run = vi.fn()
     const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
     for (let ms = 0; ms <= 1_000; ms += 1) {
@@ -57,7 +57,7 @@ describe('settling', () => {
     expect(run).toHaveBeenCalledTimes(1)
   })
 
-  test('waits ever longer while runs follow each other, and is quick again after a rest', () => {
+  test('lengthens the wait while runs are frequent, and resets it after an idle period', () => {
     const run = vi.fn()
     const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
     // Changes with gaps that are just too long for the shortest wait: a run each would be 50 in a second.
@@ -73,7 +73,7 @@ describe('settling', () => {
     expect(run).toHaveBeenCalledTimes(1)
   })
 
-  test('runs no more once it is stopped', () => {
+  test('does not run after stop()', () => {
     const run = vi.fn()
     const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
     debounce.change()
@@ -83,13 +83,13 @@ describe('settling', () => {
   })
 })
 
-test('what a range declares is all of it in its else, as in Go', async () => {
+test('variables declared by a range hold the whole list in its else branch, as in Go', async () => {
   const source = '{{range $i, $x := gets "/none/*"}}{{else}}{{len $i}}{{$x}}{{end}}{{range $x := seq 1 2}}{{$x}}{{end}}'
   expect(await renderText(parseConfdTemplate('t', source), new Map(), QUIET)).toBe('0[]12')
 })
 
-describe('names of hosts', () => {
-  test('are asked for all at once, the template is run again, and those that depend on answers come after', async () => {
+describe('host name lookups in templates', () => {
+  test('resolve, including lookups that depend on the results of earlier ones', async () => {
     const rounds: string[][] = []
     let round: string[] = []
     const resolver = {
@@ -115,7 +115,7 @@ describe('names of hosts', () => {
     expect(text).toBe('aa.:1=10.0.0.3 b.:2=10.0.0.2 [10.0.0.3 ::1] [::1] 0')
   })
 
-  test('that never end are given up', async () => {
+  test('fail when dependent lookups nest more than 10 deep', async () => {
     const resolver = { ...QUIET.resolver, addresses: (host: string) => Promise.resolve([`${host}x`]) }
     const source = '{{define "r"}}{{range lookupIP .}}{{template "r" .}}{{end}}{{end}}{{template "r" "a"}}'
     await expect(renderText(parseConfdTemplate('t', source), new Map(), { ...QUIET, resolver })).rejects.toThrow(
@@ -124,7 +124,7 @@ describe('names of hosts', () => {
   })
 })
 
-describe('a template that goes on and on is ended', () => {
+describe('template limits', () => {
   const refused = async (source: string): Promise<string> => {
     try {
       await renderText(parseConfdTemplate('t', source), new Map(), QUIET)
@@ -143,11 +143,11 @@ describe('a template that goes on and on is ended', () => {
     ],
     ['{{if true}}'.repeat(201), /statements nest deeper than 200$/],
     [`{{${'('.repeat(201)}1${')'.repeat(201)}}}`, /parentheses nest deeper than 200$/],
-  ])('%s', async (source, message) => {
+  ])('rejects a template that exceeds a limit: %s', async (source, message) => {
     expect(await refused(source)).toMatch(message)
   })
 
-  test('any text is parsed or refused with a line, and never anything else', async () => {
+  test('arbitrary text either renders or fails with an error that has a line number', async () => {
     const piece = fc.constantFrom(
       ...[
         '{{',
@@ -201,8 +201,8 @@ describe('a template that goes on and on is ended', () => {
   })
 })
 
-describe('patterns of keys', () => {
-  test('stop at slashes, and a malformed one is refused', () => {
+describe('key glob patterns', () => {
+  test('do not match across slashes, and are rejected if malformed', () => {
     const matches = (pattern: string, key: string): boolean => compileGlob(pattern)(key)
     expect(matches('/a/*', '/a/b')).toBe(true)
     expect(matches('/a/*', '/a/b/c')).toBe(false)
@@ -213,12 +213,12 @@ describe('patterns of keys', () => {
       expect(() => matches(pattern, 'x'), pattern).toThrow(/pattern/)
   })
 
-  test('with many stars end in time', () => {
+  test('match quickly even with many stars', () => {
     expect(compileGlob(`/${'*a'.repeat(20)}*b`)(`/${'a'.repeat(5_000)}`)).toBe(false)
     expect(compileGlob(`/${'*a'.repeat(20)}*b`)(`/${'a'.repeat(5_000)}b`)).toBe(true)
   })
 
-  test('mean what a search of all ways to share the text among the stars says, with any character of ASCII', () => {
+  test('agree with a brute-force matcher for any ASCII character', () => {
     type Unit = '*' | { readonly glob: string; readonly fits: (char: string) => boolean }
     const any: Unit = { glob: '?', fits: () => true }
     const literal = (char: string): Unit => ({
@@ -257,7 +257,7 @@ describe('patterns of keys', () => {
     )
   })
 
-  test('with any single character of ASCII match the key that has it, and ranges count characters', () => {
+  test('match every ASCII character literally, and compare ranges by code point', () => {
     for (let code = 0x21; code <= 0x7e; code += 1) {
       const char = String.fromCharCode(code)
       const pattern = /[*?[\\]/.test(char) ? `\\${char}` : char
@@ -268,14 +268,14 @@ describe('patterns of keys', () => {
     expect(compileGlob('[\u{1f600}-\u{ff00}]')('\u{1f5ff}')).toBe(false)
   })
 
-  test('paths are cleaned as Go cleans them', () => {
+  test("cleanPath() and baseOf() behave like Go's path.Clean and path.Base", () => {
     expect(['', '/', '//a/./b/../c/', '../x', '/..'].map(cleanPath)).toEqual(['.', '/', '/a/c', '../x', '/'])
     expect(['', '/', '/a/b/'].map(baseOf)).toEqual(['.', '/', 'b'])
   })
 })
 
-describe('a command', () => {
-  test('ends with its status and the end of its output, which is bounded', async () => {
+describe('runCommand()', () => {
+  test('returns the exit status and a bounded tail of the output', async () => {
     expect(await runCommand('echo out; echo err >&2; exit 3', 10_000)).toEqual({
       ok: false,
       how: 'ended with status 3',
@@ -285,7 +285,7 @@ describe('a command', () => {
     expect([ok, output.length <= 16 * 1024, output.endsWith('last')]).toEqual([true, true, true])
   })
 
-  test('is over when it is, whatever it leaves in the background', async () => {
+  test('returns when the command exits, even if it left a background process', async () => {
     const { ok, output } = await runCommand('sleep 60 & echo $!', 10_000)
     expect(ok).toBe(true)
     process.kill(Number(output))
@@ -294,9 +294,9 @@ describe('a command', () => {
 
 describe('a reload', () => {
   const rule = { command: undefined, signal: undefined, pidFile: undefined, container: undefined }
-  const ports = { tellChild: undefined, env: {} }
+  const ports = { notifyChild: undefined, env: {} }
 
-  test('signals the process that a file names', async () => {
+  test('signals the process in the PID file, and rejects an invalid PID', async () => {
     const folder = await scratchDir()
     const child: ChildProcess = spawn('sleep', ['60'])
     onTestFinished(() => void child.kill('SIGKILL'))
@@ -313,7 +313,7 @@ describe('a reload', () => {
     }
   })
 
-  test("signals a container over TLS where Docker's variables ask for it", async () => {
+  test('signals a container over TLS when DOCKER_TLS_VERIFY is set', async () => {
     const folder = await scratchDir()
     const authority = new TestAuthority('engine')
     const { cert, key } = authority.issue({ cn: 'render' })
@@ -334,7 +334,7 @@ describe('a reload', () => {
     expect(clients).toEqual(['render'])
   })
 
-  test('signals a container by the socket of the engine, and passes on what it says', async () => {
+  test("signals a container through the engine's socket, and reports the engine's errors", async () => {
     const socket = join(await scratchDir(), 'engine.sock')
     const asked: string[] = []
     const server = createServer((request, response) => {
@@ -356,15 +356,15 @@ describe('a reload', () => {
   })
 })
 
-describe('an environment', () => {
-  test('has names by the rules', () => {
+describe('environment variables from keys', () => {
+  test('are named after the key without its prefix, with invalid characters replaced', () => {
     const rules = { prefix: '/app', upcase: true }
     const names = ['/app/db/url', '/app/a-b.c', '/app/9x', '/app/é', '/app'].map((key) => variableName(key, rules))
     expect(names).toEqual(['DB_URL', 'A_B_C', '_9X', '_', 'APP'])
     expect(variableName('/x/y', { prefix: '/', upcase: false })).toBe('x_y')
   })
 
-  test('takes a name from the later prefix, and loses none', () => {
+  test('take the value from the later prefix on a clash, and keep all other variables', () => {
     const layer = (prefix: string, ...keys: string[]) =>
       environmentOf(new Map(keys.map((key) => [`${prefix}/${key}`, prefix])), { prefix, upcase: false })
     const merged = mergeEnvironments([layer('/defaults', 'a/b', '__proto__'), layer('/app', 'a_b')])
@@ -378,7 +378,7 @@ describe('an environment', () => {
     [[['/a', 'x\0y']], /zero byte/],
     [[['/a', 'x'.repeat(128 * 1024)]], /more than 131071$/],
     [Array.from({ length: 11 }, (_, at) => [`/a${at}`, 'x'.repeat(100_000)]), /more than 1048576 bytes$/],
-  ])('that no process can have is refused', (entries, message) => {
+  ])('are rejected if names collide or a process could not receive them', (entries, message) => {
     const values = new Map(entries as [string, string][])
     expect(() => environmentOf(values, { prefix: '/', upcase: true })).toThrow(message)
   })

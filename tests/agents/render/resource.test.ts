@@ -1,4 +1,7 @@
-/** Template resources, settings, durations: confd's words and ours, and a sentence for each that makes no sense. */
+/**
+ * Tests the parsing of template resources, settings and durations: confd's fields, muster's own fields, and the error for each invalid
+ * value.
+ */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -17,8 +20,8 @@ function parse(toml: string, defaults = DEFAULTS) {
 
 const LEAST = 'src = "web.tmpl"\ndest = "/tmp/web"\nkeys = ["/web"]'
 
-describe('a resource', () => {
-  test('of confd is taken as it is', () => {
+describe('a template resource', () => {
+  test("is accepted unchanged in confd's format", () => {
     const toml = `
 src = "nginx.conf.tmpl"
 dest = "/etc/nginx/nginx.conf"
@@ -54,7 +57,7 @@ reload_cmd = "/usr/sbin/service nginx restart"`
     })
   })
 
-  test('takes names in any letter case, and passes over an owner of another machine with a warning', () => {
+  test('has case-insensitive field names, and ignores an unknown owner with a warning', () => {
     const toml = '[TEMPLATE]\nSRC = "a"\nDest = "/b"\nKeys = ["/c"]\nOwner = "no such user"'
     expect(parseResource('web.toml', toml, DEFAULTS)).toMatchObject({
       ...{ src: '/etc/confd/templates/a', dest: '/b', keys: ['/c'], uid: undefined },
@@ -62,18 +65,18 @@ reload_cmd = "/usr/sbin/service nginx restart"`
     })
   })
 
-  test('is refused if a protection that it asks for would be missing', () => {
+  test('is rejected if a misspelled field or an unknown group would drop a safeguard', () => {
     expect(() => parse(`${LEAST}\nchek_cmd = "x"`)).toThrow('unknown field chek_cmd')
     expect(() => parse(`${LEAST}\ngroup = "no such group"\nmode = "0640"`)).toThrow('another group')
     expect(parse(`${LEAST}\ngroup = "no such group"\nmode = "0644"`).warnings).toHaveLength(1)
   })
 
-  test('may name as many keys as all of them together', () => {
+  test('may list 192 keys', () => {
     const keys = Array.from({ length: 192 }, (_, n) => `/a/${n}`)
     expect(parse(`src = "a"\ndest = "b"\nkeys = ${JSON.stringify(keys)}`).keys).toHaveLength(192)
   })
 
-  test('has our fields too', () => {
+  test("supports muster's additional fields", () => {
     const toml = `${LEAST}
 owner = "root"
 group = "root"
@@ -95,12 +98,12 @@ command_timeout = "5s"`
     })
   })
 
-  test('has a signal without a name where there is a command', () => {
+  test('accepts reload_signal without a target when the agent runs a command', () => {
     const resource = parse(`${LEAST}\nreload_signal = "usr1"`, { ...DEFAULTS, hasCommand: true })
     expect(resource.reload.signal).toBe('SIGUSR1')
   })
 
-  test('has the prefix of the command line instead of its own', () => {
+  test('uses the command-line prefix instead of its own', () => {
     const resource = parse(`${LEAST}\nprefix = "/own"`, { ...DEFAULTS, prefix: 'given' })
     expect(resource).toMatchObject({ keys: ['/given/web'], prefix: '/given' })
   })
@@ -129,11 +132,11 @@ command_timeout = "5s"`
       `${LEAST}\nreload_signal = "hup"\nreload_cmd = "true"`,
       'web.toml: reload_signal SIGHUP has nothing to signal: expected reload_pid_file, reload_container or a COMMAND after --',
     ],
-  ])('that makes no sense is refused: %s', (toml, message) => {
+  ])('is rejected with a message if it is invalid: %s', (toml, message) => {
     expect(() => parse(toml)).toThrow(expect.objectContaining({ code: 'MUSTER_RENDER_CONFIG', message }))
   })
 
-  test('of a directory is found below it too, in the order of names; one that is broken is named, and costs itself alone', async () => {
+  test('is found in subdirectories too, sorted by name; a broken one is reported without affecting others', async () => {
     const directory = await scratchDir()
     await mkdir(join(directory, 'conf.d/sub'), { recursive: true })
     // As Kubernetes mounts a file: a link that leads to a folder beside it.
@@ -158,7 +161,7 @@ command_timeout = "5s"`
     )
   })
 
-  test('that brings the keys to more than can be followed is left out', async () => {
+  test('is skipped if it raises the total number of keys above 10,000', async () => {
     const directory = await scratchDir()
     await mkdir(join(directory, 'conf.d'))
     const write = (name: string, keys: readonly string[]): Promise<void> =>
@@ -175,7 +178,7 @@ command_timeout = "5s"`
 })
 
 describe("confd's settings", () => {
-  test('are read, in any letter case; the file comes before variables, and what means nothing is told', async () => {
+  test('are case-insensitive, prefer the file to environment variables, and report unknown fields', async () => {
     const file = join(await scratchDir(), 'confd.toml')
     await writeFile(
       file,
@@ -193,7 +196,7 @@ describe("confd's settings", () => {
     })
   })
 
-  test('say nothing when there is no file, and a wrong type is named', async () => {
+  test('are empty when the file is missing, and reject an invalid interval by name', async () => {
     const folder = await scratchDir()
     expect(readConfdSettings(join(folder, 'none'), {})).toMatchObject({ nodes: [], backend: undefined })
     for (const seconds of ['0', '-1', '1.5', '2592000', 'nan']) {
@@ -207,7 +210,7 @@ describe("confd's settings", () => {
   })
 })
 
-test('durations, pauses and signals are read as Go and shells write them', () => {
+test("durations and waits are parsed in Go's syntax, and signals by their shell names", () => {
   expect(['500ms', '2s', '1m30s', '1.5s', '0', 'x', '5'].map(parseDuration)).toEqual([
     ...[500, 2_000, 90_000, 1_500, 0, undefined, 5_000],
   ])

@@ -1,4 +1,4 @@
-/** The way of a file to its place: links, mounts, disks that refuse, and who hears of it. */
+/** Tests staging and installing a file: symlinks, bind mounts, disk errors, and the reload afterwards. */
 
 import { spawnSync } from 'node:child_process'
 import files, { chmod, lstat, mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from 'node:fs/promises'
@@ -46,7 +46,7 @@ describe('a staged file', () => {
     [0o077, {}, 0o600],
     [0o022, { isPrivate: true }, 0o600],
     [0o077, { isPrivate: true, mode: 0o644 }, 0o644],
-  ])('that is new heeds the umask %o and %o', async ([umask, more, expected]) => {
+  ])('gets its mode from the umask %o and the options %o if it is new', async ([umask, more, expected]) => {
     const dest = join(await scratchDir(), 'file')
     const before = process.umask(umask)
     onTestFinished(() => void process.umask(before))
@@ -56,7 +56,7 @@ describe('a staged file', () => {
     expect(await modeOf(dest)).toBe(expected)
   })
 
-  test('keeps the mode of the old file, and no copy is more readable than the result', async () => {
+  test("keeps the old file's mode, and its backups are no more readable than the new file", async () => {
     const dest = join(await scratchDir(), 'file')
     await writeFile(dest, 'before')
     await chmod(dest, 0o644)
@@ -69,7 +69,7 @@ describe('a staged file', () => {
     expect([await readFile(dest, 'utf8'), await modeOf(dest)]).toEqual(['open', 0o644])
   })
 
-  test('is not handed to a user who has left a file of that name in a shared folder', async () => {
+  test('is refused if another user owns the destination in a world-writable directory', async () => {
     const dest = join(await scratchDir(), 'file')
     await chmod(dirname(dest), 0o1777)
     await writeFile(dest, '')
@@ -77,7 +77,7 @@ describe('a staged file', () => {
     await expect(stageFile(rule(dest), 'secret')).rejects.toThrow('belongs to another user')
   })
 
-  test('replaces what a link leads to, and the link stays', async () => {
+  test('replaces the target of a symlink and keeps the link', async () => {
     const folder = await scratchDir()
     await mkdir(join(folder, 'real'))
     await writeFile(join(folder, 'real/file'), 'before')
@@ -89,7 +89,7 @@ describe('a staged file', () => {
     expect((await lstat(join(folder, 'link'))).isSymbolicLink()).toBe(true)
   })
 
-  test('makes what links lead to that is not there yet, and the links stay', async () => {
+  test('creates the missing target of a symlink chain and keeps the links', async () => {
     const folder = await scratchDir()
     await mkdir(join(folder, 'real'))
     await symlink('second', join(folder, 'link'))
@@ -105,7 +105,7 @@ describe('a staged file', () => {
     await expect(stageFile(rule(join(folder, 'round')), 'x')).rejects.toMatchObject({ code: 'MUSTER_RENDER_WRITE' })
   })
 
-  test('leaves the file before beside the link that the resource names, not beside what that leads to', async () => {
+  test('puts the backup next to the symlink, not next to its target', async () => {
     const folder = await scratchDir()
     await mkdir(join(folder, 'real'))
     await writeFile(join(folder, 'real/file'), 'before')
@@ -120,7 +120,7 @@ describe('a staged file', () => {
     ])
   })
 
-  test('is the same only with the same bytes and mode', async () => {
+  test('counts as unchanged only if both content and mode are equal', async () => {
     const dest = join(await scratchDir(), 'file')
     await writeFile(dest, 'x')
     await chmod(dest, 0o600)
@@ -136,7 +136,7 @@ describe('a staged file', () => {
     ])
   })
 
-  test('that is mounted by itself with a mode that forbids writing is written all the same', async () => {
+  test('overwrites a bind-mounted destination even if its mode is read-only', async () => {
     const dest = join(await scratchDir(), 'file')
     await writeFile(dest, 'before')
     mounted.add(dest)
@@ -148,7 +148,7 @@ describe('a staged file', () => {
     }
   })
 
-  test('that cannot be written says so, and leaves nothing', async () => {
+  test('fails with MUSTER_RENDER_WRITE if it cannot be written, and leaves no temporary file', async () => {
     const folder = await scratchDir()
     await expect(stageFile(rule(join(folder, 'none/file')), 'x')).rejects.toMatchObject({ code: 'MUSTER_RENDER_WRITE' })
     await mkdir(join(folder, 'dir'))
@@ -158,7 +158,7 @@ describe('a staged file', () => {
 })
 
 test.each(['renamed', 'overwritten'])(
-  'a file that is %s and cannot be written to the disk is told of, and its readers hear of it',
+  'a file that is %s but cannot be synced to disk logs a warning and still triggers the reload',
   async (how) => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', '1')
@@ -173,7 +173,7 @@ test.each(['renamed', 'overwritten'])(
 )
 
 test.skipIf(!hasNamespaces)(
-  'a file that is mounted by itself gets its mode and is written once (skipped where unshare -rnm may not be had)',
+  'a bind-mounted file gets its mode and is rewritten only on change (skipped without unshare -rnm)',
   async () => {
     const folder = await scratchDir()
     for (const name of ['file', 'mounted']) await writeFile(join(folder, name), 'before')

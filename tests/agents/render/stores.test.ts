@@ -1,4 +1,4 @@
-/** Files follow muster and a real etcd alike. */
+/** Tests that rendered files follow muster and a real etcd in the same way. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -11,7 +11,7 @@ import { scratchDir } from '../../support/scratch.ts'
 import { describeOnStores } from '../../support/store-servers.ts'
 
 describeOnStores('a directory of confd', (server) => {
-  test('is followed: keys, directories, a removal, names of hosts', async () => {
+  test('renders keys, directories and host name lookups, and follows additions and removals', async () => {
     const client = server.client()
     const folder = await scratchDir()
     for (const name of ['conf.d', 'templates']) await mkdir(join(folder, name))

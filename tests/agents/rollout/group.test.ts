@@ -1,4 +1,4 @@
-/** When a change becomes a version, and when a copy counts as running it. */
+/** Tests when a change becomes a rollout version, and when a participant counts as running that version. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Debounce } from '../../../src/agents/render/debounce.ts'
@@ -32,7 +32,7 @@ async function startCopy(supervisor, refresh = async () => {}, problem = () => {
   return { client, log, keys: group.stage(follower, ['/app'], user) }
 }
 
-test('keys that never stop changing hold up no rollout', async () => {
+test('a rollout proceeds even if the keys never stop changing', async () => {
   const { client, keys } = await startCopy(new Supervisor())
   const value = () => keys.snapshot('/app')?.values.get('/app/value')
   await expect.poll(value).toBe('one')
@@ -46,7 +46,7 @@ test('keys that never stop changing hold up no rollout', async () => {
   }
 })
 
-test('the error for which a version is refused reaches the log, and not the store', async () => {
+test('the error that causes a version to be refused is logged, but not written to the store', async () => {
   let problem: string | undefined
   const supervisor = new Supervisor()
   await supervisor.start()
@@ -66,7 +66,7 @@ test('the error for which a version is refused reaches the log, and not the stor
 test.for([
   ['that something else runs', undefined],
   ['that has followed other paths so far', { argv: ['sleep', '600'] }],
-])('a program %s is not up to date until it has been given its first version', async ([, program]) => {
+])('a program %s does not count as updated until it has received its first version', async ([, program]) => {
   const supervisor = new Supervisor({ program })
   onTestFinished(() => supervisor.stop())
   if (program !== undefined) await supervisor.start()

@@ -4,7 +4,7 @@ import { ApiError } from '../../../src/client/errors.ts'
 
 const UNAVAILABLE = new ApiError(503, 0, 'no leader', '', 0)
 
-test('a retriable failure is retried, and another failure is not', async () => {
+test('retries a retriable failure, but not a permanent one', async () => {
   const refused = new ApiError(401, 110, 'refused', '', 0)
   const request = vi.fn().mockRejectedValueOnce(UNAVAILABLE).mockRejectedValue(refused)
   await expect(withRetry(request, new AbortController().signal)).rejects.toBe(refused)

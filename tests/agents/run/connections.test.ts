@@ -1,4 +1,6 @@
-/** The two connections of `muster run`: many readers on one stream, and requests that get past a member that hangs. */
+/**
+ * Tests the two connections of `muster run`: one stream shared by many subscribers, and requests that must not get stuck on a hung member.
+ */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
@@ -20,7 +22,7 @@ function read(streams, path) {
   return Object.assign(reader, { done: follow() })
 }
 
-test('readers that come and go share one stream, and each sees only its own paths', async () => {
+test('subscribers that join and leave share one stream, and each sees only its own paths', async () => {
   const { client } = await startRenderRig()
   const follows = vi.spyOn(client, 'followTogether')
   const open = () => follows.mock.calls.flatMap(([paths, { signal }]) => (signal.aborted ? [] : [paths]))
@@ -37,7 +39,7 @@ test('readers that come and go share one stream, and each sees only its own path
   await expect.poll(() => [b.seen, open()]).toEqual([{ '/b': '3' }, [['/b']]])
 })
 
-test('a path that is refused ends only its own reader', async () => {
+test('a refused path fails only its own subscriber', async () => {
   const streams = new SharedStream({
     get() {},
     async *followTogether(_paths, { onRefused }) {
@@ -50,14 +52,14 @@ test('a path that is refused ends only its own reader', async () => {
   await expect.poll(() => a.seen).toEqual({ '/a': '1' })
 })
 
-test('a request times out while it waits behind one that hangs', async () => {
+test('a request times out while it is queued behind a hung request', async () => {
   const hanging = await startSecureOdd(() => {})
   const client = secureClientOf([hanging.url], { lean: true, connectionsMax: 1 })
   client.get('/first', { timeoutMs: NEVER_MS }).catch(() => {})
   await expect(client.get('/second', { timeoutMs: 10, attemptsMax: 1 })).rejects.toMatchObject({ retriable: true })
 })
 
-test('unlisting gives one member only a part of its time', async () => {
+test('a deregistration request to one member gets only a quarter of the shutdown timeout', async () => {
   const { client } = await startRenderRig()
   const service = resolveService({ name: 'web', host: '10.0.0.7', port: 80 }, 30)
   const parts = {

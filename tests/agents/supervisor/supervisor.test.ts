@@ -1,4 +1,4 @@
-/** A supervised program: one at a time, however often it is told. */
+/** Tests that only one process of a supervised program runs at a time, however often a restart is requested. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -6,7 +6,7 @@ import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { eventually } from '../../support/eventually.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
-test('is restarted once when two files want it at the same time, and never runs twice', async () => {
+test('concurrent restart requests restart the program once, and only one process runs at a time', async () => {
   const file = join(await scratchDir(), 'started')
   const script = `echo $$ >>${file}; while :; do sleep 0.05; done`
   const command = new Supervisor({ program: { argv: ['sh', '-c', script] } })
@@ -24,7 +24,7 @@ test('is restarted once when two files want it at the same time, and never runs 
   expect(pids.filter(isAlive)).toEqual([pids[2]])
 })
 
-test('that we may not signal makes telling and restarting fail, as often as it is tried, and its end is waited for', async () => {
+test('if the program cannot be signalled, every reload and restart fails, and stop() waits for its exit', async () => {
   const file = join(await scratchDir(), 'pid')
   const command = new Supervisor({ program: { argv: ['sh', '-c', 'echo $$ >"$0"; exec sleep 600', file] } })
   await command.start()

@@ -1,4 +1,4 @@
-/** A pass makes the target's tree like the source's, whatever was there, and touches nothing that is not its own. */
+/** Tests that a copy pass makes the target tree match the source from any starting state, and leaves keys that it did not copy untouched. */
 import { expect, test } from 'vitest'
 import { applyEvents } from '../../../src/agents/transfer/apply-events.ts'
 import { copyTree } from '../../../src/agents/transfer/copy.ts'
@@ -49,14 +49,14 @@ async function startAt(paths: PathMap, ...before: readonly string[]): Promise<Ru
 
 const SOURCE = treeOf('/a=1', '/d/', '/d/b=2', '/d/_h/', '/d/_h/c=3', '/empty/', '/t/+90', '/t/k=4+80')
 
-test('everything arrives: directories, also empty ones, values, hidden keys, what is left of times', async () => {
+test('copies values, directories (even empty ones), hidden keys and remaining TTLs', async () => {
   const { rig, pass, verify } = await start()
   expect(await pass(SOURCE)).toMatchObject({ writes: 8 })
   expect(await rig.show()).toEqual(['/a=1', '/d/', '/d/_h/', '/d/_h/c=3', '/d/b=2', '/empty/', '/t/+90', '/t/k=4+80'])
   expect(await verify(SOURCE)).toMatchObject({ equal: true, sourceNodes: 8, targetNodes: 8, differences: [] })
 })
 
-test('a second pass writes nothing, and one after changes only those', async () => {
+test('a second pass writes nothing, and a pass after changes writes only the changes', async () => {
   const { rig, pass } = await start()
   await pass(SOURCE)
   expect((await pass(SOURCE)).writes).toBe(0)
@@ -65,7 +65,7 @@ test('a second pass writes nothing, and one after changes only those', async () 
   expect(await rig.show()).toContain('/a=2')
 })
 
-test('a TTL that moved is refreshed without an event; one that came or went is written', async () => {
+test('a changed TTL is refreshed without an event, and an added or removed TTL is written', async () => {
   const { rig, pass } = await start()
   await pass(treeOf('/a=1+50', '/b=2', '/d/+60'))
   const before = rig.http.member.store.history.length
@@ -76,7 +76,7 @@ test('a TTL that moved is refreshed without an event; one that came or went is w
   expect(await rig.show()).toEqual(['/a=1', '/b=2+70', '/d/'])
 })
 
-test('what only the target has stays and is counted; a mirror removes it', async () => {
+test('keys that exist only on the target are kept and counted, but removed in mirror mode', async () => {
   const { rig, pass, verify } = await start('/mine/', '/mine/x=1', '/d/', '/d/own=2', '/gone=3')
   await pass(SOURCE)
   expect(await rig.show()).toEqual(expect.arrayContaining(['/mine/x=1', '/d/own=2', '/gone=3', '/d/b=2']))
@@ -86,14 +86,14 @@ test('what only the target has stays and is counted; a mirror removes it', async
   expect(await verify(SOURCE, true)).toMatchObject({ equal: true, extras: 0 })
 })
 
-test('a later pass removes what this run had copied and the source no longer has, and nothing else', async () => {
+test('a later pass removes only keys that this run copied and that the source no longer has', async () => {
   const { rig, pass } = await start('/d/', '/d/own=2')
   await pass(SOURCE)
   await pass(treeOf('/a=1'))
   expect(await rig.show()).toEqual(['/a=1', '/d/', '/d/own=2'])
 })
 
-test('keys and directories change places, in both directions', async () => {
+test('replaces a key with a directory, and a directory with a key', async () => {
   const { rig, pass } = await start('/x=1', '/y/', '/y/z=2')
   await pass(treeOf('/x/', '/x/k=1', '/y/', '/y/z=2'))
   expect(await rig.show()).toEqual(['/x/', '/x/k=1', '/y/', '/y/z=2'])
@@ -101,7 +101,7 @@ test('keys and directories change places, in both directions', async () => {
   expect(await rig.show()).toEqual(['/x=3', '/y=4'])
 })
 
-test('a directory of somebody else in the way of a key is not removed: the key is refused by name', async () => {
+test('a key that conflicts with a pre-existing target directory is reported, and the directory is kept', async () => {
   const { rig, pass, verify } = await start('/x/', '/x/own=1')
   await pass(treeOf('/x=3'))
   expect(await rig.show()).toEqual(['/x/', '/x/own=1'])
@@ -109,13 +109,13 @@ test('a directory of somebody else in the way of a key is not removed: the key i
   expect(await verify(treeOf('/x=3'))).toMatchObject({ equal: false, differences: [{ path: '/x', kind: 'differs' }] })
 })
 
-test('a node that is due is not copied', async () => {
+test('a node whose TTL has expired is not copied', async () => {
   const { rig, pass } = await start()
   await pass(treeOf('/a=1+0', '/b=2+-1', '/c=3'))
   expect(await rig.show()).toEqual(['/c=3'])
 })
 
-test('verification names what is missing, what differs, and what should be gone', async () => {
+test('verification lists missing keys, differing keys and keys that should have been removed', async () => {
   const { pass, verify, rig } = await start()
   await pass(treeOf('/a=1', '/b=2', '/c=3'))
   await rig.client.delete('/a')
@@ -131,7 +131,7 @@ test('verification names what is missing, what differs, and what should be gone'
   })
 })
 
-test('what was only on its way when both sides were read is equal when it is looked at again', async () => {
+test('verification rechecks differences, so changes that were still in flight count as equal', async () => {
   const { rig, pass, table } = await start()
   const then = treeOf('/a=1', '/b=2')
   await pass(then)
@@ -156,7 +156,7 @@ test('what was only on its way when both sides were read is equal when it is loo
   expect([...left, counts.left]).toEqual([2, 1, 0])
 })
 
-test('a directory that went and came again by itself, with a key in it, is still our own', async () => {
+test('an implicitly created directory that is removed and recreated still counts as copied by this run', async () => {
   const { rig, apply, verify, pass } = await start()
   await pass(treeOf())
   await apply([set('/d/deep/x', '1'), remove('/d', true), set('/d/deep/y', '2'), remove('/d/deep/y')])
@@ -173,7 +173,7 @@ const set = (key: string, value: string, ttl?: number): EventJson => ({
 const makeDir = (key: string): EventJson => ({ action: 'create', node: { key, dir: true } })
 const remove = (key: string, dir = false): EventJson => ({ action: 'delete', node: { key, ...(dir ? { dir } : {}) } })
 
-test('changes are carried over in order, and the last one of a key counts', async () => {
+test('events are applied in order, and the last change to a key wins', async () => {
   const { rig, pass, apply } = await start()
   await pass(treeOf('/a=1', '/b=2'))
   await apply([
@@ -191,7 +191,7 @@ test('changes are carried over in order, and the last one of a key counts', asyn
   expect(await rig.show()).toEqual(['/a=3', '/d=now a key', '/e/', '/e/f/', '/e/f/h=5'])
 })
 
-test('a removed directory takes only what was copied; of a mirror everything', async () => {
+test('removing a directory deletes only copied keys, or all keys in mirror mode', async () => {
   const { rig, pass, apply } = await start()
   await pass(treeOf('/d/', '/d/sub/', '/d/sub/x=1'))
   await rig.client.set('/d/sub/own', 'mine')
@@ -201,7 +201,7 @@ test('a removed directory takes only what was copied; of a mirror everything', a
   expect(await rig.show()).toEqual([])
 })
 
-test('an event of a key that was renamed on the way, or lies outside, goes where it belongs', async () => {
+test('events are mapped to the target prefix, and events outside the source prefix are ignored', async () => {
   const { rig, table } = await start()
   const options = {
     target: rig.target,
@@ -221,7 +221,7 @@ test('an event of a key that was renamed on the way, or lies outside, goes where
   expect(await rig.show()).toEqual(['/old/', '/old/app/', '/old/app/a=1'])
 })
 
-test('a removal above the subtree that is followed takes all of it', async () => {
+test('removing an ancestor of the followed subtree removes the whole copy', async () => {
   for (const action of ['delete', 'expire'] as const) {
     const { rig, pass, apply } = await startAt(new PathMap('/a/b', '/moved/b'), '/moved/', '/moved/other=1')
     await pass(treeOf('/moved/b/', '/moved/b/k=1', '/moved/b/d/', '/moved/b/d/k=2'))
@@ -232,7 +232,7 @@ test('a removal above the subtree that is followed takes all of it', async () =>
   }
 })
 
-test('keys of the source that are shown as one are not equal to the one that arrives', async () => {
+test('verification fails when two source keys decode to the same path', async () => {
   const { pass, verify } = await start()
   const source = treeOf('/z/', '/z/a\ufffd=1', '/z/a\ufffd=2')
   await pass(source)

@@ -1,4 +1,4 @@
-/** An import never gives guests a key that the source hides from them. */
+/** Tests that an import never lets guests read a key that they cannot read on the source. */
 import { expect, test } from 'vitest'
 import { refuseExposure } from '../../../src/agents/transfer/exposure.ts'
 import { PathMap } from '../../../src/agents/transfer/tree.ts'
@@ -11,9 +11,12 @@ test.each([
   [['/public/*'], ['*'], '/public', '/elsewhere'],
   [['/public/*', '/motd'], ['/public/news*', '/motd'], '/', '/'],
   [[], ['/public/*', '/application/*'], '/', '/app'],
-])('guests of %j and of %j allow a copy of %s to %s', (source, target, from, to) => {
-  expect(() => refuseExposure(source, target, new PathMap(from, to))).not.toThrow()
-})
+])(
+  'with guest read access %j on the source and %j on the target, copying %s to %s is allowed',
+  (source, target, from, to) => {
+    expect(() => refuseExposure(source, target, new PathMap(from, to))).not.toThrow()
+  },
+)
 
 test.each([
   [[], ['*'], '/', '/', 'anybody may read /*'],
@@ -24,6 +27,9 @@ test.each([
   [[], ['/app/db/password'], '/app', '/app', 'anybody may read /app/db/password'],
   [[], ['/'], '/app', '/app', 'anybody may read /app/*'],
   [[], undefined, '/', '/', 'Log in to the target as root'],
-])('guests of %j and of %j forbid a copy of %s to %s', (source, target, from, to, reason) => {
-  expect(() => refuseExposure(source, target, new PathMap(from, to))).toThrow(reason)
-})
+])(
+  'with guest read access %j on the source and %j on the target, copying %s to %s is refused',
+  (source, target, from, to, reason) => {
+    expect(() => refuseExposure(source, target, new PathMap(from, to))).toThrow(reason)
+  },
+)

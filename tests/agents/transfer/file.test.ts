@@ -1,4 +1,4 @@
-/** A file of an export is read as it was written, or refused before anything is done with it. */
+/** Tests that an export file is either read back as it was written, or rejected before anything is imported. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
@@ -50,7 +50,7 @@ function stopTime(): void {
   })
 }
 
-test('a tree goes through a file unchanged', async () => {
+test('a tree round-trips through an export file', async () => {
   stopTime()
   const content = await exported(treeOf(...TEXTS))
   expect(await check(content)).toMatchObject({ nodes: 7, header: { prefix: '/', hidden: true } })
@@ -58,13 +58,13 @@ test('a tree goes through a file unchanged', async () => {
   for (const line of content.trim().split('\n')) expect(() => JSON.parse(line)).not.toThrow()
 })
 
-test('a subtree of a file may be taken to another place', async () => {
+test('a subtree of an export can be read under a different prefix', async () => {
   stopTime()
   const content = await exported(treeOf(...TEXTS))
   expect(await nodesIn(content, new PathMap('/t', '/new/t'))).toEqual(['/new/t/+90', '/new/t/k=4+80'])
 })
 
-test('times go on while the file lies there; what has fallen due is left out, with all that is in it', async () => {
+test('TTLs count down from the time of the export, and expired nodes are skipped with their children', async () => {
   stopTime()
   const content = await exported(
     treeOf('/a=1+100', '/t/+30', '/t/k=2', '/t/sub/', '/u=3+30', '/v=4', '/t/_h/', '/t/_h/x=5'),
@@ -94,7 +94,7 @@ async function importInto(rig: TransferRig, content: string, options: Partial<Fi
   })
 }
 
-test('a prefix of which the file holds nothing is refused before anything is done', async () => {
+test('a prefix that is absent from the file is rejected before anything is written', async () => {
   const rig = await startTransferRig()
   await rig.client.set('/typo/precious', '1')
   const content = await exported(treeOf('/d/', '/d/a=1', '/empty/'))
@@ -110,28 +110,31 @@ test('a prefix of which the file holds nothing is refused before anything is don
   }
 })
 
-test.for([false, true])('the directory that takes a whole file is not left over (mirror: %s)', async (mirror) => {
-  const rig = await startTransferRig()
-  const { verdict } = await importInto(rig, await exported(treeOf('/a=1')), { toPrefix: '/old', mirror })
-  expect(verdict).toMatchObject({ equal: true, extras: 0 })
-  expect(await rig.show()).toEqual(['/old/', '/old/a=1'])
-})
+test.for([false, true])(
+  'the target directory of a whole-file import does not count as an extra node (mirror: %s)',
+  async (mirror) => {
+    const rig = await startTransferRig()
+    const { verdict } = await importInto(rig, await exported(treeOf('/a=1')), { toPrefix: '/old', mirror })
+    expect(verdict).toMatchObject({ equal: true, extras: 0 })
+    expect(await rig.show()).toEqual(['/old/', '/old/a=1'])
+  },
+)
 
-test('an export of nothing can be imported', async () => {
+test('an empty export can be imported', async () => {
   const rig = await startTransferRig()
   for (const prefix of [undefined, '/']) {
     expect((await importInto(rig, await exported(treeOf()), { prefix })).verdict.equal).toBe(true)
   }
 })
 
-test('names that POST made, and the index of the export, lie behind what comes next', async () => {
+test('in-order keys created after an import sort after the imported ones', async () => {
   const rig = await startTransferRig()
   const content = await exported(treeOf('/q/', '/q/00000000000000001229=job'))
   expect((await importInto(rig, content)).index).toEqual({ inOrder: 1229, source: 1, target: 1229, isBegunAnew: true })
   expect((await rig.client.create('/q', 'next')).node.key).toBe('/q/00000000000000001230')
 })
 
-test('a cluster whose own export is brought back keeps its history', async () => {
+test("importing a cluster's own export keeps its event history", async () => {
   const rig = await startTransferRig()
   const { clusterId } = await rig.client.set('/a', '1')
   const own = { list: async () => ({ ...(await treeOf('/a=1').list()), clusterId, index: 2 }) }
@@ -145,7 +148,7 @@ test('a cluster whose own export is brought back keeps its history', async () =>
   expect((await rig.client.poll('/b', { waitIndex: 2, pollMs: 1_000 })).event?.node.value).toBe('2')
 })
 
-test('a mirror of a file that could not know hidden keys leaves them alone', async () => {
+test("a mirror import keeps the target's hidden keys if the export could not list hidden keys", async () => {
   const rig = await startTransferRig()
   await rig.client.set('/q/_h/x', 'mine')
   await rig.client.set('/q/old', 'gone soon')
@@ -158,7 +161,7 @@ test('a mirror of a file that could not know hidden keys leaves them alone', asy
   expect(await rig.show()).toEqual(wanted)
 })
 
-test('a file that ends early is refused, wherever it ends', async () => {
+test('a truncated file is rejected, wherever it is cut', async () => {
   const content = await exported(treeOf('/a=1', '/b=2'))
   for (let length = 0; length < content.length - 1; length += 7) {
     await expect(check(content.slice(0, length)), `${length}`).rejects.toMatchObject({ code: 'MUSTER_EXPORT_DAMAGED' })
@@ -189,7 +192,7 @@ test.each([
 })
 
 test.each(['{"some":"json"}\n', '{\n  "a": "1"\n}\n', 'db:\n  host: a\n'])(
-  '%j is a file for muster apply',
+  'rejects %j as not an export, and suggests muster apply',
   async (content) => {
     await expect(check(content)).rejects.toMatchObject({
       code: 'MUSTER_EXPORT_OTHER_KIND',
@@ -198,7 +201,7 @@ test.each(['{"some":"json"}\n', '{\n  "a": "1"\n}\n', 'db:\n  host: a\n'])(
   },
 )
 
-test('a file that an editor has saved is read: a byte-order mark, line ends of Windows, blank lines', async () => {
+test('accepts a byte-order mark, CRLF line endings and blank lines, but rejects UTF-16', async () => {
   const content = await exported(treeOf('/a=1', '/b=2'))
   expect(await nodesIn(`\ufeff${content.replaceAll('\n', '\r\n')}\r\n\n`)).toEqual(['/a=1', '/b=2'])
   const utf16 = await fileOf('')
@@ -206,7 +209,7 @@ test('a file that an editor has saved is read: a byte-order mark, line ends of W
   await expect(checkExport(utf16, () => {})).rejects.toThrow(/saved as UTF-16; save it as UTF-8$/)
 })
 
-test('a newer format is refused by its number', async () => {
+test('a newer format is rejected with its version number', async () => {
   const content = (await exported(treeOf('/a=1'))).replace('"version":1', '"version":2')
   await expect(check(content)).rejects.toMatchObject({
     code: 'MUSTER_EXPORT_NEWER',
@@ -214,7 +217,7 @@ test('a newer format is refused by its number', async () => {
   })
 })
 
-test('lines are whole wherever the pieces of the file end', async () => {
+test('lines that span read chunks are reassembled', async () => {
   const value = '☃'.repeat(200_000)
   const content = await exported(treeOf('/a=1', `/big=${value}`, '/b=2'))
   expect(await nodesIn(content)).toEqual(['/a=1', `/big=${value}`, '/b=2'])
@@ -228,7 +231,7 @@ test.each([
   [{ index: 0 }, 'the index went back from 1 to 0'],
   [{ prefix: '/app' }, 'the prefix changed from / to /app'],
   [{ hidden: false }, 'the new export may lack hidden keys'],
-])('an export is kept from one that differs in %j: %s', async (changed, why) => {
+])('the reason not to overwrite an export with one that has %j is: %s', async (changed, why) => {
   const content = await exported(treeOf('/a=1'))
   const { header } = await check(content)
   expect(await reasonNotToOverwrite(await fileOf(content), { ...header, ...changed })).toBe(why)
@@ -237,7 +240,7 @@ test.each([
 test.each([
   [true, undefined],
   [false, ['*']],
-])('an export of 1.3.0 with auth %s lets guests read %j', async (auth, guestRead) => {
+])('a 1.3.0 export with auth %s implies the guest read access %j', async (auth, guestRead) => {
   const content = (await exported(treeOf())).replace('"auth":false', `"auth":${auth}`)
   expect((await check(content)).header.guestRead).toEqual(guestRead)
 })

@@ -1,4 +1,7 @@
-/** Searching the history for hidden keys: what is found while a busy source drops it, and what is said when not all of it was read. */
+/**
+ * Tests searching the event history for hidden keys, including while a busy source drops old events, and the warning for an incomplete
+ * search.
+ */
 import { expect, test } from 'vitest'
 import { HiddenPaths } from '../../../src/agents/transfer/hidden.ts'
 import { type HiddenSearchOptions, searchHidden } from '../../../src/agents/transfer/hidden-search.ts'
@@ -32,7 +35,7 @@ async function search(source: HiddenSearchOptions['source'], more: Partial<Hidde
   return { next, places: hidden.all, notes }
 }
 
-test('all that is left of the history is read', async () => {
+test('searches all of the remaining history for hidden keys', async () => {
   const source = sourceOf(
     40,
     (index) => (index % 20 === 0 ? `/d/_h${index}/k` : '/d/k'),
@@ -46,7 +49,7 @@ test('all that is left of the history is read', async () => {
   ])
 })
 
-test('what a busy source drops before it is read does not end the search, and is told', async () => {
+test('continues with a warning when a busy source drops events before they are read', async () => {
   // Gone between the question for the oldest index and the first event that is read, twice.
   const source = sourceOf(
     40,
@@ -60,7 +63,7 @@ test('what a busy source drops before it is read does not end the search, and is
   ])
 })
 
-test('a history that takes too long is given up, and that is told', async () => {
+test('stops with a warning when the search takes too long', async () => {
   const { next, notes } = await search(
     sourceOf(
       40,

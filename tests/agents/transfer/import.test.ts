@@ -1,4 +1,4 @@
-/** A whole import between two servers in memory: what is carried over, when it ends, what it says. */
+/** Tests a complete import between two in-memory servers: what it copies, when it ends, and what it reports. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { type ImportOptions, LiveImport } from '../../../src/agents/transfer/import.ts'
@@ -34,7 +34,7 @@ async function startPair(): Promise<Running> {
   }
 }
 
-test('it copies, follows until asked to end, verifies', async () => {
+test('an import copies, follows changes until the cut-over, then verifies', async () => {
   const { source, target, cutOver, said, start } = await startPair()
   await source.client.set('/a', '1')
   await source.client.set('/_h/x', '2', { ttl: 500 })
@@ -52,7 +52,7 @@ test('it copies, follows until asked to end, verifies', async () => {
   expect(said).toEqual(['looking', 'copying', 'following', 'verifying'])
 })
 
-test('a cut-over waits until nothing changes', async () => {
+test('a quiet cut-over waits until the source stops changing', async () => {
   const { source, said, start } = await startPair()
   const cutOver = new CutOver('quiet')
   let writing = true
@@ -73,7 +73,7 @@ test('a cut-over waits until nothing changes', async () => {
   expect((await running).verdict).toMatchObject({ equal: true, sourceNodes: 10 })
 })
 
-test('differences that stay are told, after another try', async () => {
+test('persistent differences are reported after a second verification', async () => {
   const { source, target, said, start } = await startPair()
   await source.client.set('/a', '1')
   await target.client.set('/a/b/c', 'mine').catch(() => undefined)
@@ -83,7 +83,7 @@ test('differences that stay are told, after another try', async () => {
   expect(said.filter((one) => one === 'verifying')).toHaveLength(2)
 }, 30_000)
 
-test('a cluster is not copied into itself', async () => {
+test('refuses to copy between overlapping paths of the same cluster', async () => {
   const { source, start } = await startPair()
   const itself = { target: source.client, cutOver: new CutOver('now') }
   await source.client.set('/a/k', '1')
@@ -99,7 +99,7 @@ test('a cluster is not copied into itself', async () => {
   expect(await source.show()).toEqual(['/a/', '/a/k=1', '/ab/', '/ab/k=1'])
 })
 
-test('clusters that share an id, as those started with the same flags do, are told apart', async () => {
+test('two different clusters with the same cluster id are not mistaken for one', async () => {
   const { source, target, start } = await startPair()
   Object.defineProperty(target.http.member, 'clusterId', { value: '1111' })
   await source.client.set('/a', '1')
@@ -107,7 +107,7 @@ test('clusters that share an id, as those started with the same flags do, are to
   expect(await target.show()).toEqual(['/a=1'])
 })
 
-test('a target that goes away for good ends it with its name', async () => {
+test('fails with MUSTER_TRANSFER_TARGET_GONE if the target stays unreachable', async () => {
   const { source, target, said, start } = await startPair()
   // The client tries again by itself for a second or so.
   const running = start({ retryTimeoutMs: 2_000 })
@@ -119,7 +119,7 @@ test('a target that goes away for good ends it with its name', async () => {
   expect(said).toContain('waiting')
 })
 
-test('it ends at once when it is told to', async () => {
+test('stops immediately when aborted', async () => {
   const { said, start } = await startPair()
   const over = new AbortController()
   const running = start({ signal: over.signal })
@@ -129,7 +129,7 @@ test('it ends at once when it is told to', async () => {
   await expect(running).rejects.toThrow('enough')
 })
 
-test('a prefix where the source has nothing is refused, and a mirror of it does no harm', async () => {
+test('a prefix that is missing on the source is rejected, and mirror mode deletes nothing', async () => {
   const { source, target, start } = await startPair()
   await source.client.set('/services/web', '1')
   await target.client.set('/typo/precious', '1')
@@ -143,7 +143,7 @@ test('a prefix where the source has nothing is refused, and a mirror of it does 
   expect((await start(services)).verdict).toMatchObject({ equal: true, sourceNodes: 1 })
 })
 
-test('a copy that fell due while the original lives on comes back, and goes with it', async () => {
+test('a copied key that expired early is restored, and is removed when the source key is', async () => {
   const { source, target, cutOver, said, start } = await startPair()
   await source.client.set('/d/k', '1', { ttl: 1 })
   const running = start()
@@ -156,7 +156,7 @@ test('a copy that fell due while the original lives on comes back, and goes with
   expect(await target.show()).toEqual([])
 })
 
-test('hidden keys of a muster go to a target that lists none, are asked for there, and go with their directory', async () => {
+test('hidden keys are copied, verified and removed even if the target cannot list hidden keys', async () => {
   const { source, target, cutOver, said, start } = await startPair()
   await source.client.set('/_h/x', '1')
   await source.client.set('/_h/_deeper/y', '2')
@@ -178,7 +178,7 @@ test('hidden keys of a muster go to a target that lists none, are asked for ther
   expect(await target.show()).toEqual(['/_h/', '/_h/_deeper/', '/_h/_deeper/y=2', '/_late/', '/_late/z=4'])
 })
 
-test('a hidden key that does not arrive at a target that lists none is told', async () => {
+test('a hidden key that could not be copied is reported even if the target cannot list hidden keys', async () => {
   const { source, target, start } = await startPair()
   await source.client.set('/_h/x', '1')
   await target.client.set('/_h/x/mine', '2')
@@ -191,7 +191,7 @@ test.each<[string, (client: MusterClient, round: string) => Promise<unknown>]>([
   ['written anew with the same value', (client) => client.set('/k', 'old')],
   ['made', (client, round) => client.set(`/made/${round}`, 'new')],
   ['removed', (client) => client.delete('/gone')],
-])('a key that is %s while the trees are compared does not make them differ', async (_, change) => {
+])('a key that is %s during verification is not reported as a difference', async (_, change) => {
   const { source, target, said, start } = await startPair()
   await source.client.set('/k', 'old')
   await source.client.set('/gone', 'old')
@@ -212,27 +212,30 @@ test.each<[string, (client: MusterClient, round: string) => Promise<unknown>]>([
   expect(verdicts()).toBe(1)
 })
 
-test('a source without a majority is copied only on request', async () => {
+test('a source without a quorum is copied only with --local', async () => {
   const { source, target, start } = await startPair()
   await source.client.set('/a', 'old')
   source.http.member.refusal = 'MUSTER_NO_LEADER'
-  const options = { cutOver: new CutOver('now'), patienceMs: 0 }
+  const options = { cutOver: new CutOver('now'), retryTimeoutMs: 0 }
   await expect(start(options)).rejects.toThrow(/no majority confirms.*--local/)
   expect(await target.show()).toEqual([])
   expect((await start({ ...options, isLocal: true })).verdict.equal).toBe(true)
   expect(await target.show()).toEqual(['/a=old'])
 })
 
-test.each(['source', 'target'] as const)('a %s that is cut off meanwhile gives no verdict', async (side) => {
-  const pair = await startPair()
-  const running = pair.start({ retryTimeoutMs: 0 })
-  await eventually('that it follows', () => pair.said.includes('following'))
-  pair[side].http.member.refusal = 'MUSTER_NO_LEADER'
-  pair.cutOver.request('quiet')
-  await expect(running).rejects.toThrow(new RegExp(`the ${side} has not answered.*no majority confirms`))
-})
+test.each(['source', 'target'] as const)(
+  'the import fails without a verification result if the %s loses its quorum',
+  async (side) => {
+    const pair = await startPair()
+    const running = pair.start({ retryTimeoutMs: 0 })
+    await eventually('that it follows', () => pair.said.includes('following'))
+    pair[side].http.member.refusal = 'MUSTER_NO_LEADER'
+    pair.cutOver.request('quiet')
+    await expect(running).rejects.toThrow(new RegExp(`the ${side} has not answered.*no majority confirms`))
+  },
+)
 
-test('a source whose index goes back has lost its data, and is not read any more', async () => {
+test("reads fail with MUSTER_TRANSFER_CLUSTER_REPLACED when the source's index goes backwards", async () => {
   const [before, wiped] = [await startTransferRig(), await startTransferRig()]
   await before.client.set('/a', '1')
   const reader = new QuorumReader(before.client)
@@ -241,7 +244,7 @@ test('a source whose index goes back has lost its data, and is not read any more
   await expect(reader.list('/')).rejects.toMatchObject({ code: 'MUSTER_TRANSFER_CLUSTER_REPLACED' })
 })
 
-test('a mirror of a source that has only registrations does not empty the target', async () => {
+test('refuses to mirror a source that has only service registrations, which would empty the target', async () => {
   const { source, target, start } = await startPair()
   await source.client.set('/_muster_snapshot', '{}')
   await source.client.set('/services/web', '1', { ttl: 500 })

@@ -1,4 +1,4 @@
-/** The table of fingerprints behaves as a map would, at a fraction of the memory. */
+/** Tests that the fingerprint table behaves like a Map, at a fraction of the memory. */
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { cases } from '../../support/search.ts'
 
 const file = (path: string, value: string, ttlSeconds?: number): TreeNode => ({ path, dir: false, value, ttlSeconds })
 
-test('a table answers as a map does, also when it has grown', () => {
+test('the table behaves like a Map, even after it has grown', () => {
   const table = new NodeTable()
   const model = new Map<string, { value: string; marks: number }>()
   for (let n = 0; n < 20_000; n++) {
@@ -36,14 +36,14 @@ test('a table answers as a map does, also when it has grown', () => {
   expect(table.count(NodeFlag.target, 0)).toBeGreaterThan(0)
 })
 
-test('a due time beyond 68 years is kept as the longest one', () => {
+test('an expiry time beyond 68 years is clamped to the maximum', () => {
   const table = new NodeTable()
   const slot = table.put(hashPath('/a'), hashNode(file('/a', '')))
   table.setExpiry(slot, 1e12)
   expect(table.expiry(slot)).toBe(2 ** 31 - 1)
 })
 
-test('what counts of a node changes its print: path, kind, value, having a TTL; the time that is left does not', () => {
+test("a node's fingerprint depends on its path, kind, value and having a TTL, but not on the time left", () => {
   const node = file('/a/b', 'x')
   const others = [
     file('/a', 'b/x'),
@@ -58,7 +58,7 @@ test('what counts of a node changes its print: path, kind, value, having a TTL; 
   expect(isSameHash(hashNode(file('/a/b', 'x', 5)), hashNode(file('/a/b', 'x', 400)))).toBe(true)
 })
 
-test('texts that differ in one character anywhere have prints that differ in each part', () => {
+test('strings that differ in one character have fingerprints that differ in both halves', () => {
   fc.assert(
     fc.property(fc.string({ minLength: 1, maxLength: 40 }), fc.nat(), (text, n) => {
       const at = n % text.length
@@ -70,7 +70,7 @@ test('texts that differ in one character anywhere have prints that differ in eac
   )
 })
 
-test('half a million paths have no two prints in common, in the bits that the table keeps', () => {
+test('half a million paths have no fingerprint collision in the bits that the table stores', () => {
   const seen = new Set<bigint>()
   for (let n = 0; n < 500_000; n++) {
     const { a, b } = hashPath(`/services/${n % 100}/instance-${n}`)
@@ -79,7 +79,7 @@ test('half a million paths have no two prints in common, in the bits that the ta
   expect(seen.size).toBe(500_000)
 })
 
-test('a digest does not depend on the order, and notices a node that comes twice, is missing or has changed', () => {
+test('a digest is independent of order, and detects a duplicated, missing or changed node', () => {
   const nodes = Array.from({ length: 200 }, (_, n) => file(`/k${n}`, `${n}`))
   const digestOf = (list: readonly TreeNode[]): string => {
     const digest = new NodeSetDigest()

@@ -1,4 +1,4 @@
-/** The small parts of a transfer: hidden places, names of POST, work side by side, patience, paths. */
+/** Tests the small parts of a transfer: hidden paths, in-order key names, the worker pool, retries and path mapping. */
 import { expect, test } from 'vitest'
 import { HiddenPaths } from '../../../src/agents/transfer/hidden.ts'
 import { inOrderIndex } from '../../../src/agents/transfer/in-order.ts'
@@ -8,7 +8,7 @@ import { WorkerPool } from '../../../src/agents/transfer/worker-pool.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import { eventually } from '../../support/eventually.ts'
 
-test('a hidden place is the path up to each name that begins with "_", and is new once', () => {
+test('records the path up to each segment that starts with "_" as hidden, and reports it as new only once', () => {
   const places = new HiddenPaths(['/_named', '/outside/_x'], '/')
   expect(places.observe('/a/b/c')).toBe(false)
   expect(places.observe('/a/_h/b/_i/c')).toBe(true)
@@ -18,13 +18,13 @@ test('a hidden place is the path up to each name that begins with "_", and is ne
   expect(places.all).toEqual(['/_named', '/outside/_x', '/a/_h', '/a/_h/b/_i', '/_k'])
 })
 
-test('a hidden place that comes with the listing of another one is not listed by itself', () => {
+test('a hidden path that the listing of another one covers is not listed separately', () => {
   const places = new HiddenPaths(['/_a', '/_a/b', '/_a/b/c', '/_a/b/_h', '/plain', '/d/_e'], '/')
   expect(places.toListSeparately).toEqual(['/_a', '/_a/b/_h', '/d/_e'])
   expect(new HiddenPaths(['/_app/x', '/_app/_y'], '/_app').toListSeparately).toEqual(['/_app/_y'])
 })
 
-test('names that POST made are known by their form, and by not being far ahead of the index', () => {
+test('in-order key names are recognized by their format and by being close to the store index', () => {
   expect(inOrderIndex('/q/00000000000000001229', 1229)).toBe(1229)
   expect(inOrderIndex('/q/00000000000000001229', 300)).toBe(1229)
   for (const path of ['/q/0000000000000001229', '/00000000000000001229/a', '/q/000000000000000012x9', '/a', '/']) {
@@ -35,19 +35,19 @@ test('names that POST made are known by their form, and by not being far ahead o
   expect(inOrderIndex('/q/99999999999999999999', 50_000)).toBe(0)
 })
 
-test('under a prefix only what lies below it counts, also when the prefix itself is hidden', () => {
+test('only hidden paths below the prefix are tracked, even if the prefix itself is hidden', () => {
   const places = new HiddenPaths(['/_app/_x', '/other/_y'], '/_app')
   places.observe('/_app/a/_z/k')
   expect(places.all).toEqual(['/_app/_x', '/_app/a/_z'])
 })
 
-test('more hidden places than anybody has are counted, not kept', () => {
+test('hidden paths beyond 10,000 are counted but not stored', () => {
   const places = new HiddenPaths([], '/')
   for (let n = 0; n < 10_005; n++) places.observe(`/_${n}`)
   expect([places.all.length, places.missed]).toEqual([10_000, 5])
 })
 
-test('no more work runs side by side than there are lanes, and a failure stops what would follow', async () => {
+test('the worker pool limits concurrency, and rejects further tasks after a failure', async () => {
   const workers = new WorkerPool(3)
   let running = 0
   let most = 0
@@ -77,7 +77,7 @@ test('no more work runs side by side than there are lanes, and a failure stops w
   await expect(failing.drain()).rejects.toThrow('no')
 })
 
-test('what may pass is asked again; what will not, at once given up', async () => {
+test('transient errors are retried, and permanent errors fail immediately', async () => {
   const over = new AbortController()
   const waits: string[] = []
   const retry = new Retrier('target', 5_000, over.signal, ({ message }) => waits.push(message))
@@ -114,7 +114,7 @@ test.each([
   ['/', '/x', '/a/b', '/x/a/b'],
   ['/a', '/x', '/ab', undefined],
   ['/a', '/x', '/', undefined],
-])('a subtree %s that goes to %s takes %s to %s, and back', (from, to, path, expected) => {
+])('mapping the subtree %s to %s translates %s to %s, and back', (from, to, path, expected) => {
   const paths = new PathMap(from, to)
   expect(paths.toTarget(path)).toBe(expected)
   if (expected !== undefined) expect(paths.toSource(expected)).toBe(path)

@@ -1,4 +1,4 @@
-/** Indexes after a move: names of POST stay in order, and whoever comes along with an old index is told to begin anew. */
+/** Tests the store index after a transfer. In-order keys stay in order, and a client that watches from a source index gets error 401. */
 import { expect, test } from 'vitest'
 import { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { LiveImport } from '../../../src/agents/transfer/import.ts'
@@ -41,7 +41,7 @@ function withoutAdvance(rig: TransferRig, status = 404): TransferRig {
   return rig
 }
 
-test('what POST makes after the cut-over comes behind what was copied, however far the index has to go', async () => {
+test('in-order keys created after the cut-over sort after the copied ones, however large the index gap', async () => {
   const source = await startFar()
   const target = await startTransferRig()
   const { verdict, index } = await importing(source, target).running
@@ -53,7 +53,7 @@ test('what POST makes after the cut-over comes behind what was copied, however f
   expect((await target.show()).join()).not.toContain('_muster')
 })
 
-test('an index of the source leads to error 401 at the target, and to no event of its own', async () => {
+test('watching the target from a source index returns error 401 instead of unrelated events', async () => {
   const source = await startFar(20)
   for (let n = 0; n < 100; n++) await source.client.set(`/k${n}`, 'v')
   const seen = (await source.client.position()).index
@@ -67,7 +67,7 @@ test('an index of the source leads to error 401 at the target, and to no event o
   }
 })
 
-test('while it follows, the target is never behind the source', async () => {
+test("the target's index has caught up with the source's by the time the import follows changes", async () => {
   const source = await startFar()
   const target = await startTransferRig()
   const cutOver = new CutOver('follow')
@@ -78,7 +78,7 @@ test('while it follows, the target is never behind the source', async () => {
   await running
 })
 
-test('the target ends where the source does, also when much happened there that nobody hears of', async () => {
+test("the target ends at the source's index, even after TTL refreshes that produce no events", async () => {
   const source = await startFar(40)
   const target = await startTransferRig()
   const cutOver = new CutOver('follow')
@@ -92,7 +92,7 @@ test('the target ends where the source does, also when much happened there that 
   expect(index.target).toBe(index.source)
 })
 
-test('where the target cannot, writes lift the index past the names of POST', async () => {
+test('if the target cannot advance its index directly, writes raise it past the in-order keys', async () => {
   const source = await startFar(40)
   const target = withoutAdvance(await startTransferRig())
   const { index } = await importing(source, target).running
@@ -103,16 +103,19 @@ test('where the target cannot, writes lift the index past the names of POST', as
   expect((await target.show()).join()).not.toContain('_muster')
 })
 
-test.each([401, 403, 404, 405])('a gap that is too wide for writes stays, and is known (answer %d)', async (status) => {
-  const { target } = withoutAdvance(await startTransferRig(), status)
-  const counts = newCounts()
-  const { signal } = new AbortController()
-  const moved = await moveIndex({ target, inOrder: 1_000, source: 7, concurrency: 4, counts, signal, writesMax: 100 })
-  expect(moved).toEqual({ inOrder: 1_000, source: 7, target: 1, isBegunAnew: false })
-  expect(counts.advanced).toBe(0)
-})
+test.each([401, 403, 404, 405])(
+  'an index gap too large to close with writes is left and reported (advance returns %d)',
+  async (status) => {
+    const { target } = withoutAdvance(await startTransferRig(), status)
+    const counts = newCounts()
+    const { signal } = new AbortController()
+    const moved = await moveIndex({ target, inOrder: 1_000, source: 7, concurrency: 4, counts, signal, writesMax: 100 })
+    expect(moved).toEqual({ inOrder: 1_000, source: 7, target: 1, isBegunAnew: false })
+    expect(counts.advanced).toBe(0)
+  },
+)
 
-test('a cluster whose subtree goes to another place in it keeps its history', async () => {
+test('copying a subtree within one cluster keeps its event history', async () => {
   const source = await startFar(40)
   const paths = new PathMap('/q', '/copy')
   const { verdict, index } = await new LiveImport(importOptions(source, source, { paths })).run()
@@ -123,7 +126,7 @@ test('a cluster whose subtree goes to another place in it keeps its history', as
   )
 })
 
-test('a run that finds its target moved already leaves the history to those that watch it', async () => {
+test('a repeated import keeps the history of a target whose index was already advanced', async () => {
   const source = await startFar(20)
   const target = await startTransferRig()
   await importing(source, target).running
@@ -135,7 +138,7 @@ test('a run that finds its target moved already leaves the history to those that
   expect(asked.event?.node.key).toBe('/k')
 })
 
-test('a run that goes on with one that was cut off begins the history anew, also where nothing was left to write', async () => {
+test('resuming an interrupted import resets the history, even if nothing is left to write', async () => {
   const source = await startFar(20)
   const target = await startTransferRig()
   const { index: seen } = await source.client.position()
@@ -150,7 +153,7 @@ test('a run that goes on with one that was cut off begins the history anew, also
 test.each([
   ['is asked for', true],
   ['is refused', false],
-])('a run that ends behind the advance of the index counts it where it %s', async (_, isMuster) => {
+])('a failed import counts an index advance only if it was made (the advance %s)', async (_, isMuster) => {
   const source = await startFar(20)
   const target = isMuster ? await startTransferRig() : withoutAdvance(await startTransferRig())
   target.client.list = () => Promise.reject(new ApiError(400, 0, 'no', '', 0))
@@ -159,7 +162,7 @@ test.each([
   expect(counts).toMatchObject({ written: 0, advanced: isMuster ? 1 : 0 })
 })
 
-test('an advance that is not answered counts as made', async () => {
+test('an index advance with an unknown outcome counts as made', async () => {
   const source = await startFar(20)
   const target = withoutAdvance(await startTransferRig(), 500)
   const counts = newCounts()

@@ -1,4 +1,4 @@
-/** Copies live as long as the originals, and a look that was overtaken by a change does no harm. */
+/** Tests that copied keys live as long as the source keys, and that a TTL check that races with a change does no harm. */
 import { expect, onTestFinished, test } from 'vitest'
 import { applyEvents } from '../../../src/agents/transfer/apply-events.ts'
 import { NodeTable } from '../../../src/agents/transfer/node-table.ts'
@@ -69,7 +69,7 @@ function run(keeper: TtlKeeper, holds: Holds = {}): Running {
   return { ...started, running }
 }
 
-test('a key is looked up when half of its time is over, refreshed while it lives, and left when it does not', async () => {
+test('checks a key at half its TTL, refreshes it while it lives on the source, and otherwise drops it', async () => {
   const keeper = new TtlKeeper(3)
   for (const path of ['/alive', '/gone', '/permanent', '/too-many']) keeper.track(path, 1)
   expect([keeper.size, keeper.missed]).toEqual([3, 1])
@@ -84,7 +84,7 @@ test('a key is looked up when half of its time is over, refreshed while it lives
   await running
 })
 
-test('a slow answer holds up nobody but itself', async () => {
+test('a slow lookup does not delay the other keys', async () => {
   const keeper = new TtlKeeper()
   for (let n = 0; n < 100; n++) keeper.track(`/${n}`, 0.1)
   const { refreshed, looks } = run(keeper, { looks: true })
@@ -101,7 +101,7 @@ test.each([
   ['removed', (keeper: TtlKeeper) => keeper.forget('/k')],
   ['removed with its directory', (keeper: TtlKeeper) => void keeper.forgetBelow('/')],
   ['set anew', (keeper: TtlKeeper) => keeper.track('/k', 500)],
-])('a key that is %s while the source is asked is not touched', async (_how, change) => {
+])('a key that is %s during its source lookup is not refreshed', async (_how, change) => {
   const keeper = new TtlKeeper()
   keeper.track('/k', 0.1)
   const { looks, refreshed, over, running } = run(keeper, { looks: true })
@@ -116,7 +116,7 @@ test.each([
   expect(refreshed).toEqual([])
 })
 
-test('whoever changes a key waits for a refresh that is under way already', async () => {
+test('a change to a key waits for an in-flight refresh of that key', async () => {
   const keeper = new TtlKeeper()
   keeper.track('/d/k', 0.1)
   keeper.track('/dk', 0.1)
@@ -134,7 +134,7 @@ test('whoever changes a key waits for a refresh that is under way already', asyn
   expect(keeper.size).toBe(1)
 })
 
-test('a refresh that ends after its key was set anew leaves the new time alone', async () => {
+test('a refresh that finishes after its key was set again does not overwrite the new TTL', async () => {
   const keeper = new TtlKeeper()
   keeper.track('/k', 0.1)
   const { refreshes } = run(keeper, { refreshes: true, find: (path) => ({ ...alive(path), ttlSeconds: 0.1 }) })
@@ -147,7 +147,7 @@ test('a refresh that ends after its key was set anew leaves the new time alone',
   expect(refreshes.map(({ path }) => path)).toEqual(['/k', '/later'])
 })
 
-test('looks that come too late are told', async () => {
+test('TTL checks that start too late are reported', async () => {
   const keeper = new TtlKeeper()
   for (let n = 0; n < 33; n++) keeper.track(`/${n}`, 0.1)
   const { looks, lates } = run(keeper, { looks: true })
@@ -165,7 +165,7 @@ test.each([
   ['by itself', { action: 'delete', node: { key: '/d/k' } }, ['/d/']],
   ['with its directory, when the copy had fallen due,', { action: 'delete', node: { key: '/d', dir: true } }, []],
   ['for a permanent value', { action: 'set', node: { key: '/d/k', value: 'kept' } }, ['/d/', '/d/k=kept']],
-] as const)('a key that goes %s while its copy is refreshed stays gone', async (_how, event, left) => {
+] as const)('a key removed %s during a refresh of its copy is not brought back', async (_how, event, left) => {
   const { target, targetTree, show } = await startTransferRig()
   const keeper = new TtlKeeper()
   const table = new NodeTable()
@@ -204,7 +204,7 @@ test.each([
   expect(await show()).toEqual(left)
 })
 
-test('a failure ends it', async () => {
+test('run() rejects when a lookup fails', async () => {
   const keeper = new TtlKeeper()
   keeper.track('/k', 0.1)
   const find = (): never => {

@@ -1,4 +1,7 @@
-/** Of many candidates one leads; leaders follow each other with larger tokens, and each learns of its end first. */
+/**
+ * Tests that only one candidate leads at a time, that each new leader has a larger fencing token, and that a leader is notified of its loss
+ * before the next one leads.
+ */
 import { expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../../src/client/client.ts'
 import { bootClockNowMs } from '../../../src/client/coordination/boot-clock.ts'
@@ -20,7 +23,7 @@ async function untilLeader(campaign: Campaign): Promise<Extract<Standing, { stat
 }
 
 describeOnStores('an election', (server) => {
-  test('is won by the first; the second follows, and leads when the first leaves its loop', async () => {
+  test('elects the first candidate, and the second takes over when the first ends its campaign', async () => {
     const election = new Election(server.client(), '/turns')
     const [one, two] = [election.campaign('one'), election.campaign('two')]
     expect((await one.next()).value).toEqual({ state: 'follower' })
@@ -37,7 +40,7 @@ describeOnStores('an election', (server) => {
     expect(await election.leader()).toBeUndefined()
   })
 
-  test('tells observers who leads, and when nobody does', async () => {
+  test('notifies observers of each new leader, and when there is no leader', async () => {
     const client = server.client()
     const election = new Election(client, '/seen')
     const over = new AbortController()
@@ -62,7 +65,7 @@ describeOnStores('an election', (server) => {
     expect(seen.filter((each, at) => each !== seen[at - 1] || at === 0)).toEqual([undefined, 'one', 'two', undefined])
   })
 
-  test('ends when its signal aborts, whatever it waits for, and the leader resigns', async () => {
+  test("aborting the signal ends a follower's campaign and makes a leader resign", async () => {
     const election = new Election(server.client(), '/resigned')
     const [leading, following] = [new AbortController(), new AbortController()]
     const one = election.campaign('one', { signal: leading.signal })
@@ -80,7 +83,7 @@ describeOnStores('an election', (server) => {
     expect(await election.leader()).toBeUndefined()
   })
 
-  test('does work while it leads: what it returns ends it, and after a loss it begins again with a larger token', async () => {
+  test("lead() returns its callback's result, and reruns it with a larger fencing token after losing leadership", async () => {
     const client = server.client()
     const election = new Election(client, '/work')
     const fences: number[] = []
@@ -117,7 +120,7 @@ describeOnStores('an election', (server) => {
     await expect(leading).rejects.toThrow('enough')
   })
 
-  test('is lost when the store is out of reach, told before another leads, and campaigned for again', async () => {
+  test('a partitioned leader is notified before another candidate leads, and then campaigns again', async () => {
     const wire = await new TcpProxy(() => Number(new URL(server.url).port)).listen()
     onTestFinished(() => wire.close())
     const cut = new MusterClient({ endpoints: [wire.url], timeoutMs: 500 })
@@ -140,7 +143,7 @@ describeOnStores('an election', (server) => {
     await far.return()
   })
 
-  test('rejects when the session of the caller keeps too much already', async () => {
+  test("rejects with MUSTER_SESSION_FULL when the caller's session is at its key limit", async () => {
     const client = server.client()
     const session = await openSession(client, { ttl: 60 })
     for (let at = 0; at < 1_000; at += 1) session.keep(`/kept/${at}`, bootClockNowMs())
@@ -150,7 +153,7 @@ describeOnStores('an election', (server) => {
     expect(await new Election(client, '/full').leader()).toBeUndefined()
   })
 
-  test('with a session of the caller ends when that does', async () => {
+  test("ends a campaign when the caller's session is closed", async () => {
     const client = server.client()
     const session = await openSession(client)
     const campaign = new Election(client, '/with-session').campaign('one', { session })

@@ -1,4 +1,4 @@
-/** A lock has one holder at a time, in the order of asking, and tells its holder when it is one no longer. */
+/** Tests that a lock has one holder at a time, is granted in request order and notifies its holder when it is lost. */
 import { hostname } from 'node:os'
 import { describe, expect, test } from 'vitest'
 import type { MusterClient } from '../../../src/client/client.ts'
@@ -15,7 +15,7 @@ async function queued(client: MusterClient, path: string): Promise<number> {
 }
 
 describeOnStores('a lock', (server) => {
-  test('is given to the second when the first gives it back, with a larger token', async () => {
+  test('passes to the next waiter on release, with a larger fencing token', async () => {
     const [one, two] = [server.client(), server.client()]
     const first = await acquireLock(one, '/turns/a')
     const holders: string[] = []
@@ -31,7 +31,7 @@ describeOnStores('a lock', (server) => {
     expect(await queued(one, '/turns/a')).toBe(0)
   })
 
-  test('is held by one of thirty at any time, and goes round in the order of their tokens', async () => {
+  test('has one holder at a time among 30 contenders, in fencing token order', async () => {
     const clients = [server.client(), server.client(), server.client()]
     const fences: number[] = []
     let holders = 0
@@ -51,7 +51,7 @@ describeOnStores('a lock', (server) => {
     expect(new Set(fences).size).toBe(30)
   })
 
-  test('that nobody waits for any more leaves no place in the queue, and rejects with the reason of the signal', async () => {
+  test('an aborted waiter leaves the queue and rejects with the abort reason', async () => {
     const client = server.client()
     const held = await acquireLock(client, '/given-up')
     const over = new AbortController()
@@ -65,7 +65,7 @@ describeOnStores('a lock', (server) => {
     await held.unlock()
   })
 
-  test('that is held is not touched by the signal that ended the waiting', async () => {
+  test('stays held when the acquire signal aborts after acquisition', async () => {
     const over = new AbortController()
     const lock = await acquireLock(server.client(), '/had', { signal: over.signal, ttl: 1 })
     over.abort()
@@ -73,7 +73,7 @@ describeOnStores('a lock', (server) => {
     await lock.unlock()
   })
 
-  test('of a process that is gone is another one after its TTL, and not before its own signal has aborted', async () => {
+  test("passes to the next waiter when the holder stops refreshing, but only after the holder's signal aborts", async () => {
     const next = server.client()
     let isGone = false
     const gone = new Proxy(server.client(), {
@@ -96,7 +96,7 @@ describeOnStores('a lock', (server) => {
     await second.unlock()
   })
 
-  test('whose key somebody removed is lost at the next heartbeat', async () => {
+  test('is lost at the next heartbeat after its key is deleted', async () => {
     const client = server.client()
     const lock = await acquireLock(client, '/removed', { ttl: 1 })
     await client.delete(lock.key)
@@ -105,7 +105,7 @@ describeOnStores('a lock', (server) => {
     await lock.unlock()
   })
 
-  test('wakes one waiter when it is given back, however many wait', async () => {
+  test('wakes only one of many waiters on release', async () => {
     const client = server.client()
     const path = '/herd'
     const held = await acquireLock(client, path)
@@ -134,7 +134,7 @@ describeOnStores('a lock', (server) => {
     expect(await queued(client, path)).toBe(0)
   })
 
-  test('is held by a session with others, and all are given back when it closes', async () => {
+  test('closing a session releases all of its locks', async () => {
     const client = server.client()
     const session = await openSession(client)
     const locks = await Promise.all(['/x', '/y'].map((path) => acquireLock(client, path, { session })))
@@ -144,7 +144,7 @@ describeOnStores('a lock', (server) => {
     await expect(acquireLock(client, '/x', { session })).rejects.toMatchObject({ code: 'MUSTER_SESSION_CLOSED' })
   })
 
-  test('is given back by leaving the block that holds it', async () => {
+  test('is released at the end of an "await using" block', async () => {
     const client = server.client()
     let lock: Lock
     {
@@ -157,7 +157,7 @@ describeOnStores('a lock', (server) => {
     expect(await queued(client, '/block')).toBe(0)
   })
 
-  test('leaves no directory behind, whoever comes and goes', async () => {
+  test('removes its queue directory after the last holder releases it', async () => {
     const clients = [server.client(), server.client(), server.client()]
     const fences: number[] = []
     await Promise.all(
@@ -179,7 +179,7 @@ describeOnStores('a lock', (server) => {
     expect(await client.peek('/passing/_lock-other')).toBeUndefined()
   })
 
-  test('without a session is one key, and nothing is kept alive any more when that is lost', async () => {
+  test('refreshes only its own key when it has no session, and is lost when that key is deleted', async () => {
     const client = server.client()
     const refreshed: string[] = []
     const counting: QueueClient = new Proxy(client, {
@@ -199,7 +199,7 @@ describeOnStores('a lock', (server) => {
     expect([...new Set(refreshed)]).toEqual([lock.key])
   })
 
-  test('works below a namespace', async () => {
+  test('works inside a namespace', async () => {
     const client = server.client()
     const lock = await acquireLock(client.namespace('/team'), '/job')
     expect(await queued(client, '/team/job')).toBe(1)
@@ -207,7 +207,7 @@ describeOnStores('a lock', (server) => {
     expect(await queued(client, '/team/job')).toBe(0)
   })
 
-  describe('when a request for a place ends without a word', () => {
+  describe('when the request that creates the queue entry times out', () => {
     const silent = new ClientError('MUSTER_CLIENT_TIMEOUT', 'no answer', { definite: false, retriable: true })
 
     /** The same client, whose first creation is handed to `first`. */
@@ -223,7 +223,7 @@ describeOnStores('a lock', (server) => {
       })
     }
 
-    test('the place that was made all the same is found by its random value', async () => {
+    test('finds the entry by its random value if it was created anyway', async () => {
       const client = server.client()
       const lock = await acquireLock(
         stumbling(client, async (create) => {
@@ -237,7 +237,7 @@ describeOnStores('a lock', (server) => {
       expect(await queued(client, '/found')).toBe(0)
     })
 
-    test('another is made where there is none; one that comes late goes with the lock', async () => {
+    test('creates another entry if none exists, and removes a late duplicate on unlock', async () => {
       const client = server.client()
       let late: (() => Promise<unknown>) | undefined
       const lock = await acquireLock(
@@ -254,7 +254,7 @@ describeOnStores('a lock', (server) => {
       expect(await queued(client, '/late')).toBe(0)
     })
 
-    test('one that comes before the other is not waited for', async () => {
+    test('does not wait behind its own duplicate entry', async () => {
       const client = server.client()
       let late: (() => Promise<unknown>) | undefined
       const stumbled = stumbling(client, (create) => {
@@ -276,7 +276,7 @@ describeOnStores('a lock', (server) => {
       await lock.unlock()
     })
 
-    test('and nobody wants it any more, it is taken away', async () => {
+    test('removes the entry if the caller has aborted', async () => {
       const client = server.client()
       const over = new AbortController()
       const asking = acquireLock(
@@ -294,7 +294,7 @@ describeOnStores('a lock', (server) => {
   })
 })
 
-test('the name of a lock is a path with a name at its end', () => {
+test('maps a lock path to its queue directory and rejects malformed paths', () => {
   expect(queueDirectory('lock', '/a')).toBe('/_lock-a')
   expect(queueDirectory('election', '/team/job')).toBe('/team/_election-job')
   for (const path of ['', '/', 'a', '/a/', '//a', '/a//b', '/.', '/..', '/a/..', '/../a', '/./a']) {

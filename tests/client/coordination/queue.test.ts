@@ -1,4 +1,4 @@
-/** A place in a queue is not believed in longer than it surely lasts, nor left behind where it may stand. */
+/** Tests that a queue entry is trusted only while it is guaranteed to exist, and that an entry that may exist is cleaned up. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { acquireLock } from '../../../src/client/coordination/lock.ts'
 import type { QueueClient } from '../../../src/client/coordination/queue.ts'
@@ -52,8 +52,8 @@ afterEach(() => {
   vi.restoreAllMocks()
 })
 
-describe('a place in a queue', () => {
-  test('is not first any more when the process stood still while it asked, though no timer has run yet', async () => {
+describe('a lock queue entry', () => {
+  test('does not acquire the lock if the process paused past the TTL during the read, even before timers fire', async () => {
     const client = new OnePlace()
     const session = await openSession(client, { ttl: 10 })
     client.beforeRead = () => {
@@ -66,7 +66,7 @@ describe('a place in a queue', () => {
     await session.close()
   })
 
-  test('that may have been made is taken away when it cannot be looked for', async () => {
+  test('is deleted when its creation timed out and the follow-up read fails', async () => {
     const client = new OnePlace()
     client.afterCreate = () => {
       throw new ClientError('MUSTER_CLIENT_TIMEOUT', 'no answer', { definite: false, retriable: true })

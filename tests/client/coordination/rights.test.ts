@@ -1,10 +1,10 @@
-/** Where users are on, locks and elections need no right but the one to the directory beside their path. */
+/** Tests that, with authentication enabled, locks and elections need permission only for the queue directory next to their path. */
 
 import { expect, test } from 'vitest'
 import { errorOf } from '../../support/odd-server.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
 
-test('a user of one directory locks and leads in it', async () => {
+test('a user with access to one directory can use locks and elections only in that directory', async () => {
   const { as } = await startWithUsersOn(['/jobs/*'])
   const client = as('al:a')
   {
@@ -17,7 +17,7 @@ test('a user of one directory locks and leads in it', async () => {
   expect(await errorOf(client.session())).toMatchObject({ code: 110 })
 })
 
-test('a session needs the right to its own key, and the narrowest rights that the page names are enough', async () => {
+test('the minimal documented permissions are enough for a lock with a session', async () => {
   const { as } = await startWithUsersOn(['/jobs/_lock-nightly*', '/_sessions/*'])
   await using session = await as('al:a').session()
   await using lock = await as('al:a').lock('/jobs/nightly', { session })

@@ -1,4 +1,7 @@
-/** A session is lost here before any server may remove its keys, and ends what it holds in the right order. Time is simulated. */
+/**
+ * Tests that the client considers a session lost before any server can expire its keys, and releases its keys in the right order. Time is
+ * simulated.
+ */
 
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { BootClock, bootClockNowMs } from '../../../src/client/coordination/boot-clock.ts'
@@ -57,7 +60,7 @@ afterEach(() => {
 })
 
 describe('a session', () => {
-  test('lasts as long as its heartbeats are answered, three in a TTL', async () => {
+  test('stays alive while heartbeats succeed, and sends three per TTL', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 9 })
     await vi.advanceTimersByTimeAsync(90_000)
@@ -67,7 +70,7 @@ describe('a session', () => {
     await session.close()
   })
 
-  test('is lost a margin before its TTL, counted from when the last answered heartbeat was sent', async () => {
+  test('is lost a safety margin before its TTL ends, counted from when the last successful heartbeat was sent', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 10 })
     let sentAtMs = performance.now()
@@ -92,7 +95,7 @@ describe('a session', () => {
     expect(store.count('delete')).toBe(0)
   })
 
-  test('survives an outage that is shorter, with several tries', async () => {
+  test('survives an outage shorter than its TTL by retrying heartbeats', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 10 })
     await vi.advanceTimersByTimeAsync(3_000)
@@ -104,7 +107,7 @@ describe('a session', () => {
     await session.close()
   })
 
-  test('is lost at once when a server says that its key is gone', async () => {
+  test('is lost immediately when a heartbeat finds its key missing', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 9 })
     store.refreshes = () => Promise.reject(notFound())
@@ -112,7 +115,7 @@ describe('a session', () => {
     expect(session.signal.reason).toMatchObject({ code: 'MUSTER_SESSION_LOST' })
   })
 
-  test('whose process was paused is over before its timers run, and no late answer brings it back', async () => {
+  test('expires during a process pause before any timer fires, and a late response does not revive it', async () => {
     const store = new FakeStore()
     const answers: (() => void)[] = []
     store.refreshes = () => new Promise((done) => answers.push(() => done(DONE)))
@@ -131,7 +134,7 @@ describe('a session', () => {
     expect(session.signal.reason).toMatchObject({ code: 'MUSTER_SESSION_LOST' })
   })
 
-  test('is over at once when the machine wakes too late, and its signal aborts within a tenth of the TTL', async () => {
+  test('expires after a long system sleep, and its signal aborts within a tenth of the TTL', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 60 })
     store.refreshes = () => new Promise(() => undefined)
@@ -141,7 +144,7 @@ describe('a session', () => {
     expect(session.signal.reason).toMatchObject({ code: 'MUSTER_SESSION_LOST', definite: false, retriable: false })
   })
 
-  test('lives on when the machine wakes in time, and is over as soon as its key may be gone', async () => {
+  test('survives a short system sleep and counts the sleep against its TTL', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 60 })
     sleptMs += 30_000
@@ -153,7 +156,7 @@ describe('a session', () => {
     expect(session.signal.aborted).toBe(true)
   })
 
-  test('that is lost tells why its heartbeats failed', async () => {
+  test('includes the heartbeat error in the abort reason when it is lost', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 9 })
     const refused = new ApiError(401, 110, 'The request requires user authentication', '', 7)
@@ -164,7 +167,7 @@ describe('a session', () => {
     expect((cause as Error).cause).toBe(refused)
   })
 
-  test('that could not be opened leaves nothing behind at its client', async () => {
+  test('removes its listener from the client when it fails to open', async () => {
     const store = new FakeStore()
     const removed = vi.spyOn(store.closed, 'removeEventListener')
     store.adds = () => Promise.reject(unreachable())
@@ -172,7 +175,7 @@ describe('a session', () => {
     expect(removed).toHaveBeenCalled()
   })
 
-  test('that is closed aborts first and removes its keys then', async () => {
+  test('aborts its signal before deleting its keys on close', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 9 })
     const key = session.keep('/place', bootClockNowMs())
@@ -191,7 +194,7 @@ describe('a session', () => {
     expect(key.signal.aborted).toBe(true)
   })
 
-  test('ends with its signal, and by leaving the block that holds it', async () => {
+  test('closes when its signal aborts or its "await using" block ends', async () => {
     const over = new AbortController()
     const one = await openSession(new FakeStore(), { signal: over.signal })
     over.abort()
@@ -204,7 +207,7 @@ describe('a session', () => {
     expect(two.signal.aborted).toBe(true)
   })
 
-  test('is lost at once with its client, which can keep nothing any more', async () => {
+  test('is lost immediately when its client is closed', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 86_400 })
     const key = session.keep('/a', bootClockNowMs())
@@ -214,7 +217,7 @@ describe('a session', () => {
     expect((await openSession(store)).remainingMs).toBe(0)
   })
 
-  test('whose opening was answered with "exists" is open: an earlier try of the same call has made its key', async () => {
+  test('opens successfully when a retried create fails with "Key already exists"', async () => {
     const store = new FakeStore()
     store.adds = () => Promise.reject(new ApiError(412, 105, 'Key already exists', '/x', 7, unreachable()))
     const session = await openSession(store)
@@ -224,15 +227,15 @@ describe('a session', () => {
     await expect(openSession(store)).rejects.toMatchObject({ code: 'MUSTER_CLIENT_UNREACHABLE' })
   })
 
-  test('has a TTL of whole seconds, at least one', async () => {
+  test('rejects a TTL that is not an integer from 1 to 86,400 seconds', async () => {
     for (const ttl of [0, -1, 1.5, Number.NaN, 86_401]) {
       await expect(openSession(new FakeStore(), { ttl })).rejects.toThrow(RangeError)
     }
   })
 })
 
-describe('a key that a session keeps', () => {
-  test('is lost alone when somebody removed it, with the session when nobody answers', async () => {
+describe('a key that a session keeps alive', () => {
+  test('deleting the key loses only that key, but failed refreshes lose the whole session', async () => {
     const store = new FakeStore()
     const session = await openSession(store, { ttl: 9 })
     const [one, two] = [session.keep('/one', bootClockNowMs()), session.keep('/two', bootClockNowMs())]
@@ -247,7 +250,7 @@ describe('a key that a session keeps', () => {
     expect(session.signal.reason).toMatchObject({ code: 'MUSTER_SESSION_LOST' })
   })
 
-  test('is refused when the session is over, and when it keeps a thousand', async () => {
+  test('cannot be added when the session is closed or already has 1,000 keys', async () => {
     const session = await openSession(new FakeStore())
     for (let at = 0; at < 1_000; at += 1) session.keep(`/${at}`, bootClockNowMs())
     expect(() => session.keep('/more', bootClockNowMs())).toThrow(

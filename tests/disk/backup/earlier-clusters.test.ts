@@ -1,4 +1,4 @@
-/** Pruning never takes the last snapshot of a former cluster. */
+/** Tests that pruning never deletes the last snapshot of a former cluster. */
 import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -25,7 +25,7 @@ async function afterSaving(keep: number, ...heads: readonly Saved[]) {
 
 const at = (...indexes: readonly number[]): readonly Saved[] => indexes.map((index) => ({ index }))
 
-test('one cluster keeps as many as it should, also while some members name no founding', async () => {
+test('keeps the configured number of snapshots of one cluster, even if some lack an incarnation id', async () => {
   const heads = [{ index: 1 }, { index: 1, founding: 'f' }, { index: 2 }, { index: 3, founding: 'f' }]
   expect(await afterSaving(2, ...heads)).toEqual({ left: '2 3', said: [] })
 })
@@ -34,27 +34,30 @@ test.each([
   [{ clusterId: 'c2', founding: 'f' }, 'the cluster id changed from c1 to c2'],
   [{ founding: 'g' }, 'the cluster was founded again under the same id'],
   [{ index: 8, founding: 'f' }, 'the index went back from 9 to 8'],
-])('after %o the last one before stays, and that is said once', async (change, why) => {
-  const [old, young] = [
-    { index: 9, founding: 'f' },
-    { index: 9, ...change },
-  ]
-  expect(await afterSaving(1, old, old, young, young, young)).toEqual({ left: '1.former 4', said: [why] })
-})
+])(
+  "keeps the former cluster's last snapshot and reports it once when the header changes to %o",
+  async (change, why) => {
+    const [old, young] = [
+      { index: 9, founding: 'f' },
+      { index: 9, ...change },
+    ]
+    expect(await afterSaving(1, old, old, young, young, young)).toEqual({ left: '1.former 4', said: [why] })
+  },
+)
 
-test('it stays when the new index has passed the old one', async () => {
+test("keeps the former cluster's last snapshot after the new cluster's index passes the old index", async () => {
   expect((await afterSaving(2, ...at(90, 100, 5, 150, 200, 250))).left).toBe('1.former 4 5')
 })
 
-test('a second loss does not push out what the first one left', async () => {
+test('keeps the last snapshot of each former cluster when the index goes back twice', async () => {
   expect((await afterSaving(1, ...at(100, 5, 6, 3, 4))).left).toBe('0.former 2.former 4')
 })
 
-test('a file that cannot be read hides no change', async () => {
+test('detects a change of cluster across an unreadable snapshot file', async () => {
   expect((await afterSaving(2, ...at(100), 'damaged', ...at(5, 6, 7))).left).toBe('0.former 3 4')
 })
 
-test('one without a founding between two foundings may be of either, so the one before it stays too', async () => {
+test('keeps both a snapshot without an incarnation id and its predecessor when the incarnation then changes', async () => {
   const [old, young] = [{ founding: 'f' }, { founding: 'g' }]
   expect((await afterSaving(2, old, {}, young, young, young)).left).toBe('0.former 1.former 3 4')
 })

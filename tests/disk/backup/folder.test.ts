@@ -1,4 +1,4 @@
-/** A folder of snapshots keeps the newest, and touches nothing that is not of it. */
+/** Tests saving and pruning in a snapshot directory. The newest snapshots are kept, and unrelated files are left alone. */
 import { readdir, readFile, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
@@ -14,7 +14,7 @@ import { command } from '../../support/store-rig.ts'
 const NOW_MS = Date.UTC(2026, 10, 21, 17, 25)
 const HOUR_MS = 3_600_000
 
-test('the oldest go first, and so does what a killed save left an hour ago', async () => {
+test('prunes the oldest snapshots and stale .part files, and keeps unrelated files', async () => {
   const folder = await scratchDir()
   expect(await newestMs(folder)).toBe(0)
   const names = [3, 2, 1, 0].map((hours) => snapshotName(NOW_MS - hours * HOUR_MS))
@@ -28,7 +28,7 @@ test('the oldest go first, and so does what a killed save left an hour ago', asy
   expect((await readdir(folder)).sort()).toEqual([...names.slice(2), ...others].sort())
 })
 
-test('a file has its name only when it is whole', async () => {
+test('a snapshot file gets its final name only when it is complete', async () => {
   const folder = await scratchDir()
   const { bytes } = await savedSnapshot((rig) => rig.do(command.set('/a', 'one')))
   async function* cut(): AsyncGenerator<Buffer> {
@@ -47,7 +47,7 @@ test('a file has its name only when it is whole', async () => {
   expect(await readFile(join(folder, 'x.former.snap'), 'utf8')).toBe('the one before')
 })
 
-test('a file is replaced only by a snapshot that continues it', async () => {
+test('renames an existing snapshot instead of overwriting it if the new one is from a different cluster history', async () => {
   const folder = await scratchDir()
   const saving = { file: join(folder, 'x.snap'), signal: new AbortController().signal, onBytes: () => {} }
   const reasons: string[] = []
@@ -73,7 +73,7 @@ test('a file is replaced only by a snapshot that continues it', async () => {
   })
 })
 
-test('a note counts in the cluster that it names, whatever else somebody wrote there', () => {
+test('ignores a last-snapshot record that is malformed or belongs to another cluster', () => {
   const note = JSON.stringify({ clusterId: 'c1', takenAt: new Date(NOW_MS).toISOString(), index: 1 })
   expect(lastSnapshotMs(note, 'c1')).toBe(NOW_MS)
   for (const text of [undefined, '', 'null', '7', '{"clusterId":"c1"}', '{"clusterId":"c1","takenAt":{}}']) {

@@ -1,4 +1,4 @@
-/** A snapshot file says what was saved, or that it does not. */
+/** Tests the snapshot file format. Reading a file returns exactly the saved state, or fails with an error. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -20,7 +20,7 @@ async function read(bytes: Buffer): Promise<SnapshotContents | string> {
   return readContents(file).catch((error: { readonly code: string }) => error.code)
 }
 
-test('what was saved comes back with its indexes, the past of watches and its place', async () => {
+test('a snapshot round-trips the keys, their indexes and the watch history, and is compressed', async () => {
   const { rig, bytes } = await savedSnapshot((filled) => {
     fill(filled)
     // More than a block, and more than one of them.
@@ -35,7 +35,7 @@ test('what was saved comes back with its indexes, the past of watches and its pl
   expect(bytes.length).toBeLessThan(300_000)
 })
 
-test('any byte that changed is noticed, and any that is missing or too many', async () => {
+test('detects any changed, missing or extra byte', async () => {
   const { bytes } = await savedSnapshot(fill)
   const firstLine = bytes.indexOf(0x0a)
   async function* inPieces(all: Buffer): AsyncGenerator<Buffer> {
@@ -63,7 +63,7 @@ test('any byte that changed is noticed, and any that is missing or too many', as
   expect(bytes.toString('latin1')).toContain('muster snapshot 1\n{"takenAt":"2026-11-21T17:25:00.000Z"')
 })
 
-test('a newer format is told apart from damage, and so is another file', async () => {
+test('reports a newer format as MUSTER_BACKUP_NEWER, and a non-snapshot file as damaged', async () => {
   const { bytes } = await savedSnapshot(fill)
   const newer = Buffer.concat([Buffer.from('muster snapshot 2'), bytes.subarray(bytes.indexOf(0x0a))])
   expect(await read(newer)).toBe('MUSTER_BACKUP_NEWER')

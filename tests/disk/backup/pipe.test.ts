@@ -1,4 +1,4 @@
-/** What the reader of a pipe gets is an intact snapshot only if the save succeeds. */
+/** Tests saving a snapshot to a pipe. The reader receives a complete snapshot only if the save succeeds. */
 import { expect, test } from 'vitest'
 import { writeSnapshot } from '../../../src/disk/backup/format.ts'
 import { pipeSnapshot } from '../../../src/disk/backup/pipe.ts'
@@ -23,11 +23,11 @@ async function delivered(bytes: AsyncIterable<Buffer>, room = Number.POSITIVE_IN
 
 const { bytes } = await savedSnapshot((rig) => rig.do(command.set('/a', 'one')))
 
-test('every byte arrives', async () => {
+test('writes every byte of a valid snapshot to the pipe', async () => {
   expect(await delivered(inPieces(bytes))).toMatchObject({ outcome: { bytes: bytes.length }, got: bytes })
 })
 
-test('of rows that make no state the end is held back, though their digest is right', async () => {
+test('withholds the end of a snapshot whose checksum is correct but whose rows are invalid', async () => {
   const head = { takenAt: '2026-11-21T17:25:00Z', version: '', clusterId: '', member: '', index: 1, clockMs: 1 }
   const pieces: Buffer[] = []
   for await (const piece of writeSnapshot(head, inPieces(Buffer.from('MSNP\x01')))) pieces.push(piece)
@@ -37,7 +37,7 @@ test('of rows that make no state the end is held back, though their digest is ri
   expect(got.length).toBeLessThan(sent.length)
 })
 
-test('a reader that fails is not taken for damage, wherever it fails', async () => {
+test('reports a write error at any position as that error, not as snapshot damage', async () => {
   for (let room = 0; room < bytes.length / 50; room += 1) {
     expect((await delivered(inPieces(bytes), room)).outcome).toEqual(new Error('no space'))
   }

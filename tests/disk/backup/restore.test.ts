@@ -1,4 +1,4 @@
-/** A data directory made of a snapshot: equal on all members, and never over anything. */
+/** Tests restoring a data directory from a snapshot. All members get the same state, and existing data is never overwritten. */
 
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -35,7 +35,7 @@ async function started(dataDir: string): Promise<StoredMemberState> {
   }
 }
 
-test('all members come out equal but for who they are, in a cluster that is not the old one', async () => {
+test('restores the same state on all members, with new member ids and a new cluster id', async () => {
   // As a cluster with the same names, addresses and token has it.
   const old = initialMemberId(['http://m1:2380'], 't')
   const given = await options((rig) => {
@@ -68,7 +68,7 @@ test('all members come out equal but for who they are, in a cluster that is not 
   expect(other.clusterId).not.toBe(first?.raft.identity.clusterId)
 })
 
-test('keys keep their indexes, the index goes on ahead, and what was left of a time to live is left', async () => {
+test("keeps each key's indexes and remaining TTL, and moves the store index ahead", async () => {
   // Taken 4 s after the last entry, which a quiet cluster may have had long ago.
   const given = await options((rig) => rig.do(command.set('/a', 'one', { ttl: ttl(10_000) })), 4_000)
   await restore(given)
@@ -84,7 +84,7 @@ test('keys keep their indexes, the index goes on ahead, and what was left of a t
   expect([kept.storeIndex, kept.history.length]).toEqual([1 + MEMBERS.length, 1])
 })
 
-test('nothing is restored over data, and nothing is left of a damaged file', async () => {
+test('refuses to restore over existing data, and leaves no files after a damaged snapshot', async () => {
   const given = await options((rig) => rig.do(command.set('/a', 'one')))
   await mkdir(join(given.dataDir, 'lost+found'), { recursive: true })
   await restore(given)
@@ -101,7 +101,7 @@ test('nothing is restored over data, and nothing is left of a damaged file', asy
   expect(await readdir(dataDir)).toEqual([])
 })
 
-test('a restore that was killed keeps a member from starting, and the next one begins anew', async () => {
+test('an interrupted restore prevents a member from starting, and can be run again', async () => {
   const given = await options((rig) => rig.do(command.set('/a', 'one')))
   const half = await Database.open(join(given.dataDir, 'restoring'))
   await expect(restore(given)).rejects.toMatchObject({ code: 'MUSTER_DATA_DIR_LOCKED' })
@@ -111,7 +111,7 @@ test('a restore that was killed keeps a member from starting, and the next one b
   expect((await started(given.dataDir)).store.tree.find('/a')?.value).toBe('one')
 })
 
-test('a snapshot of a cluster with newer features is refused, and leaves nothing', async () => {
+test('refuses a snapshot with a newer feature level, and leaves no files', async () => {
   const given = await options((rig) => rig.do({ kind: 'raiseLevel', to: LEVEL_MAX + 1 }))
   await expect(restore(given)).rejects.toMatchObject({ code: 'MUSTER_BACKUP_NEWER' })
   expect(await readdir(given.dataDir)).toEqual([])

@@ -1,4 +1,7 @@
-/** What a snapshot claims is checked before memory is taken for it, and the largest rows that members write still pass. */
+/**
+ * Tests that the sizes declared in a snapshot are checked before memory is allocated, and that the largest rows that members write are
+ * still accepted.
+ */
 
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -37,11 +40,11 @@ test.each([
   ['the key of events', claim(Section.events, MIB, 9), 'impossible size'],
   ['marks', claim(Section.marks, 0, MIB), 'impossible size'],
   ['a row of no kind', claim(0x7a, 1, MIB), 'unknown kind'],
-])('too much for %s is refused before its first byte', async (_, bytes, why) => {
+])('rejects an oversized length for %s before reading the data', async (_, bytes, why) => {
   await expect(receiveState(once(bytes), NOWHERE)).rejects.toThrow(why)
 })
 
-test('a row of more events than any member writes is refused before they are counted', async () => {
+test('rejects a row that declares more events than any member writes', async () => {
   const value = Buffer.alloc(2 * MIB)
   value[0] = 1
   value.writeUInt32BE(200_000, 1)
@@ -49,7 +52,7 @@ test('a row of more events than any member writes is refused before they are cou
   await expect(receiveState(stream, NOWHERE)).rejects.toThrow('impossible number of events')
 })
 
-test('a large value passes (in the search, the largest), also in an event with the previous one', async () => {
+test('accepts a very large value, including in an event that also holds the previous value', async () => {
   // What a request leaves that has no byte of UTF-8.
   const value = '\ufffd'.repeat(sized(2 * MIB, OPTIONS.maxRequestBytes.max))
   const { bytes } = await savedSnapshot((rig) => {
@@ -60,7 +63,7 @@ test('a large value passes (in the search, the largest), also in an event with t
   expect(store.tree.find('/a')?.value === value).toBe(true)
 }, 60_000)
 
-test('a damaged file is refused before any row of it is unpacked', async () => {
+test('rejects a damaged file before decompressing any row', async () => {
   const { bytes } = await savedSnapshot((rig) => {
     for (let at = 0; at < 4; at += 1) rig.do(command.set(`/${at}`, 'x'.repeat(MIB)))
   })
@@ -72,7 +75,7 @@ test('a damaged file is refused before any row of it is unpacked', async () => {
   expect(batches).toBe(0)
 })
 
-test('a stream that asks for a window of 128 MiB is refused', async () => {
+test('rejects a zstd frame that requires a 128 MiB window', async () => {
   const { bytes } = await savedSnapshot(() => {})
   // A frame's magic, no flags, the window, and a last block that is empty.
   const frame = Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0, (27 - 10) << 3, 1, 0, 0])

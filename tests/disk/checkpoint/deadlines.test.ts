@@ -1,4 +1,4 @@
-/** Renewed deadlines in a checkpoint: they come back exactly, cost little, and stay bounded. */
+/** Tests how a checkpoint stores renewed TTL deadlines. They are restored exactly, are cheap to write, and use bounded space. */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
@@ -25,7 +25,7 @@ async function withKeys(disk, count, value = 'v') {
   return { rig, paths }
 }
 
-test(`after any writes, renewals, checkpoints and restarts the state is the same (TEST_SEED=${SEED})`, async () => {
+test(`the state survives a restart after random writes, renewals and checkpoints (TEST_SEED=${SEED})`, async () => {
   const path = fc.constantFrom('/a', '/b', '/d', '/d/x', '/d/y', '/d/s/z')
   const someTtl = fc.option(fc.integer({ min: 1, max: 9999 }).map(ttl), { nil: undefined })
   const step = fc.oneof(
@@ -72,7 +72,7 @@ test('a key that was written, renewed and removed with its directory leaves no r
   expect((await DiskRig.on(await files.open())).store.digest()).toBe(rig.store.digest())
 })
 
-test('a renewal writes no value, and old deadlines go', async () => {
+test('checkpointing a renewal does not rewrite the value, and removes old deadline rows', async () => {
   const files = new MemoryFiles()
   const { rig, paths } = await withKeys(await files.open(), 3000, 'x'.repeat(1000))
   const before = rig.disk.writtenBytes
@@ -86,7 +86,7 @@ test('a renewal writes no value, and old deadlines go', async () => {
   expect(bytes / paths.length).toBeLessThan(100)
 })
 
-test('a lost row of deadlines is damage, and no reason for keys to expire early', async () => {
+test('reports a lost deadline row as damage instead of expiring keys early', async () => {
   const files = new MemoryFiles()
   const { rig, paths } = await withKeys(await files.open(), 10)
   await rig.do(command.renew(paths, 5000))
@@ -96,7 +96,7 @@ test('a lost row of deadlines is damage, and no reason for keys to expire early'
   await expect(files.open().then(DiskRig.on)).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
 })
 
-test('a real data directory opens again with them, and a salvage finds them', async () => {
+test('renewed deadlines survive reopening or salvaging a real data directory', async () => {
   const directory = await scratchDir()
   const { rig, paths } = await withKeys(await Database.open(directory), 10)
   await rig.do(command.renew(paths, 5000))
@@ -109,7 +109,7 @@ test('a real data directory opens again with them, and a salvage finds them', as
   expect(again.store.digest()).toBe(rig.store.digest())
 })
 
-test('a directory with them still has format 4 after the database of that number was lost', async () => {
+test('a directory with deadline rows keeps format 4 after the database that stores the format is lost', async () => {
   const directory = await scratchDir()
   const { rig, paths } = await withKeys(await Database.open(directory), 10)
   await rig.do(command.renew(paths, 5000))

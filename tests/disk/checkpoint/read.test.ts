@@ -1,4 +1,4 @@
-/** A start from a checkpoint: which generation counts, what is deleted, and damage that is named. */
+/** Tests starting from a checkpoint: which generation is loaded, which are deleted, and how damage is reported. */
 import { expect, test } from 'vitest'
 import { MemoryFiles } from '../../support/memory-files.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
@@ -23,7 +23,7 @@ test('an empty disk has no state', async () => {
   expect(await (await new MemoryFiles().open()).load()).toBeUndefined()
 })
 
-test('a generation that the log does not name is deleted, finished or not', async () => {
+test('deletes a finished checkpoint generation that the log does not reference', async () => {
   const { files, rig } = await saved()
   const other = new StoreRig()
   other.do(command.set('/k', 'staged'))
@@ -33,7 +33,7 @@ test('a generation that the log does not name is deleted, finished or not', asyn
   expect([again.store.tree.find('/k')?.value, ...files.tables.keys()]).toEqual(['new', 'keys-1'])
 })
 
-test('a store goes on after a restart as if nothing had been, with its counters', async () => {
+test('a restarted store has the same state and statistics counters as before', async () => {
   const { files, rig } = await saved()
   rig.store.countGet(true)
   await rig.save()
@@ -43,7 +43,7 @@ test('a store goes on after a restart as if nothing had been, with its counters'
   expect(again.store.stats).toMatchObject({ setsSuccess: 4, getsSuccess: 1 })
 })
 
-test('a start has the window of the history that was there before, with its gaps', async () => {
+test('restores the history window after a restart, including its index gaps', async () => {
   const history = { eventsMax: 250, eventsBytesMax: 2 ** 20, memoryEventsMax: 60, memoryBytesMax: 2 ** 20 }
   const files = new MemoryFiles()
   const rig = await DiskRig.on(await files.open(), { history })
@@ -70,7 +70,7 @@ test.each<readonly [string, (rows: Rows, earlier: Rows) => unknown, string]>([
   ['an old value that is back', (rows, old) => rows.set('n/k', old.get('n/k') as Buffer), 'do not add up'],
   ['a missing block', (rows) => rows.delete([...rows.keys()].find((key) => key[0] === 'e') ?? ''), 'do not add up'],
   ['no rows', (rows) => rows.clear(), 'its head is missing'],
-])('%s is damage', async (_, change, says) => {
+])('reports a checkpoint with %s as damaged', async (_, change, says) => {
   const { files, rows, earlier } = await saved()
   change(rows, earlier)
   await expect(DiskRig.on(await files.open())).rejects.toMatchObject({
@@ -79,13 +79,13 @@ test.each<readonly [string, (rows: Rows, earlier: Rows) => unknown, string]>([
   })
 })
 
-test('an old copy of the checkpoint is damage once the log has been trimmed beyond it', async () => {
+test('rejects an outdated checkpoint once the log has been trimmed beyond it', async () => {
   const { files, earlier } = await saved()
   files.tables.set('keys-1', earlier)
   await expect(DiskRig.on(await files.open())).rejects.toThrow('it stands at entry 3, and the log begins after entry 5')
 })
 
-test('many keys are saved in slices, and others have the loop between them', async () => {
+test('saves a large checkpoint in slices, and yields to the event loop between them', async () => {
   const files = new MemoryFiles()
   let pauses = 0
   const rig = await DiskRig.on(await files.open({ pause: async () => void ++pauses }))

@@ -1,4 +1,4 @@
-/** etcd's time has nanoseconds, and what falls due by them has to here too. */
+/** Tests that replaying etcd's log expires keys with nanosecond precision, as etcd does. */
 import { expect, test } from 'vitest'
 import { EtcdStore } from '../../../src/disk/etcd/etcd-store.ts'
 import type { EtcdRequest } from '../../../src/disk/etcd/requests.ts'
@@ -12,7 +12,7 @@ function put(path: string, expirationNs?: bigint): EtcdRequest {
   return { method: 'PUT', path: `/1${path}`, value: 'x', expirationNs, ...conditions, ...rest }
 }
 
-test('keys that fall due within a millisecond go one after the other', () => {
+test('expires keys with deadlines in the same millisecond in nanosecond order', () => {
   const store = new EtcdStore(START_NS)
   const second = START_NS + 1_000_000_000n
   for (const [path, after] of [
@@ -28,7 +28,7 @@ test('keys that fall due within a millisecond go one after the other', () => {
   expect(store.keys.find('/a')).toBeDefined()
 })
 
-test('events tell whole seconds as etcd did, of a year too', () => {
+test('events report the TTL in whole seconds as etcd does, for TTLs up to a year', () => {
   const store = new EtcdStore(START_NS)
   for (const seconds of [1, 30, 31_536_000]) {
     const madeNs = START_NS + 123_456_789n
@@ -38,7 +38,7 @@ test('events tell whole seconds as etcd did, of a year too', () => {
   }
 })
 
-test('after days without anything that could fall due, the log does not tell the time', () => {
+test("treats the time as unknown when a key's expiry is days after the last SYNC entry", () => {
   const store = new EtcdStore(START_NS)
   store.execute({ ...put(''), method: 'SYNC', timeNs: START_NS }, undefined)
   expect(store.isTimeKnown).toBe(true)

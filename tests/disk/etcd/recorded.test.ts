@@ -1,8 +1,8 @@
 /**
- * The data directory of a real etcd becomes a muster's, whole.
+ * Tests that muster takes over the data directory of a real etcd without losing data.
  *
- * `etcd-3.4/` was written by etcd 3.4.23 with `--enable-v2 --snapshot-count 60`, which was killed; its log was cut behind the last record.
- * `answers.json` holds what that etcd had answered just before.
+ * `etcd-3.4/` was written by etcd 3.4.23 with `--enable-v2 --snapshot-count 60`. That etcd was killed, and its log was truncated after the
+ * last record. `answers.json` holds the responses that it returned just before it was killed.
  */
 import { appendFile, cp, mkdir, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -47,7 +47,7 @@ function secondOf(date: string): number {
   return Math.floor((Date.parse(date) - 2) / 1000)
 }
 
-test('keys, indexes, times, events, users and roles are what they were', async () => {
+test("preserves etcd's keys, indexes, expiry times, events, users and roles", async () => {
   const dataDir = await copyOfData()
   const recorded = JSON.parse(await readFile(join(RECORDED, 'answers.json'), 'utf8')) as Record<string, unknown>
   const expected = (name: string): unknown => timeless(JSON.stringify(recorded[name]))
@@ -75,7 +75,7 @@ test('keys, indexes, times, events, users and roles are what they were', async (
   expect((await ask(server, '/keys/config', ann)).status).toBe(401)
 })
 
-test('etcd keeps its files, and a second start goes on with what was written here', async () => {
+test("leaves etcd's files unchanged, and keeps writes made after the takeover across a restart", async () => {
   const dataDir = await copyOfData()
   const log = join(dataDir, WAL)
   const before = await readFile(log)
@@ -90,7 +90,7 @@ test('etcd keeps its files, and a second start goes on with what was written her
   expect(answer.node).toEqual({ key: '/services/new', value: '1', modifiedIndex: 106, createdIndex: 106 })
 })
 
-test('a start that was cut short begins anew', async () => {
+test('restarts an interrupted takeover from scratch', async () => {
   const dataDir = await copyOfData()
   // What such a start leaves: rows of the store, and none that say whose they are.
   await mkdir(join(dataDir, 'db'))
@@ -124,7 +124,7 @@ test.each<readonly [string, (dataDir: string) => Promise<void>, RegExp]>([
     /007a\.snap is damaged \(its checksum does not match\); restore it/,
   ],
   ['a missing log', (dataDir) => rm(join(dataDir, WAL)), /wal holds no log that goes on behind the snapshot/],
-])('%s is named, and nothing is taken over', async (_, spoil, message) => {
+])('reports %s, and refuses the takeover', async (_, spoil, message) => {
   const dataDir = await copyOfData()
   await spoil(dataDir)
   const starting = startServer({ dataDir })
@@ -143,7 +143,7 @@ test.each<readonly [string, (dataDir: string) => Promise<void>]>([
       await truncate(join(dataDir, OLDER_SNAPSHOT), 5000)
     },
   ],
-])('a newest snapshot %s costs nothing where the log still has all of it', async (_, spoil) => {
+])('loses no data when the newest snapshot is %s but the log is complete', async (_, spoil) => {
   const dataDir = await copyOfData()
   await spoil(dataDir)
   await using sound = await startServer({ dataDir: await copyOfData() })
@@ -161,7 +161,7 @@ test.each<readonly [string, (dataDir: string) => Promise<void>]>([
   }
 })
 
-test('a last record that a crash cut short is passed over, as etcd does', async () => {
+test('skips a last record that a crash truncated, as etcd does', async () => {
   const dataDir = await copyOfData()
   const log = join(dataDir, WAL)
   // Behind the last record stand 64 bytes of the room that etcd had made.
@@ -170,7 +170,7 @@ test('a last record that a crash cut short is passed over, as etcd does', async 
   expect((await ask(server, '/keys/message')).status).toBe(200)
 })
 
-test('where etcd went on with its data, the owner chooses between the two', async () => {
+test("refuses to start if etcd wrote to its data after the takeover, until muster's data is removed", async () => {
   const dataDir = await copyOfData()
   await (await startServer({ dataDir })).stop()
   const log = join(dataDir, WAL)
@@ -189,7 +189,7 @@ test('where etcd went on with its data, the owner chooses between the two', asyn
   expect((await ask(server, '/keys/message')).status).toBe(200)
 })
 
-test('where the data that were taken over are lost later, the older ones of etcd do not stand in for them', async () => {
+test("does not fall back to etcd's older data if muster's database is lost after the takeover", async () => {
   const dataDir = await copyOfData()
   await (await startServer({ dataDir })).stop()
   await rm(join(dataDir, 'db'), { recursive: true })

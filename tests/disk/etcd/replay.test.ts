@@ -1,4 +1,7 @@
-/** Each entry of etcd's log does here what it did there, and takes as many indexes. `tests/diff/takeover-random.test.ts` asks a real etcd. */
+/**
+ * Tests that replaying an entry of etcd's log has the same effect as in etcd, and uses the same number of store indexes.
+ * `tests/diff/takeover-random.test.ts` compares against a real etcd.
+ */
 import { describe, expect, test } from 'vitest'
 import type { EtcdData } from '../../../src/disk/etcd/read-etcd.ts'
 import { keysOf, membersOf } from '../../../src/disk/etcd/rows.ts'
@@ -32,7 +35,7 @@ function keys(data: EtcdData): readonly string[] {
   return [...keysOf(data)].filter(({ dir }) => !dir).map(({ key }) => key)
 }
 
-describe('changes of members', () => {
+describe('replay of membership changes', () => {
   function shown(data: EtcdData): object {
     return { index: data.store.index, voters: data.voters, learners: data.learners, members: membersOf(data) }
   }
@@ -51,7 +54,7 @@ describe('changes of members', () => {
     ['promoting a member that votes', [add(2)], promote(2)],
     ['promoting a learner that was moved', [addLearner(2), update(2, 3)], promote(2)],
     ['publishing the name of a removed member', [add(2), remove(2)], request('PUT', '/0/members/2/attributes', '{}')],
-  ])('%s changes nothing', async (_, before, refused) => {
+  ])('ignores an invalid change: %s', async (_, before, refused) => {
     const expected = shown(await read([...FOUNDING, ...before]))
     expect(shown(await read([...FOUNDING, ...before, refused]))).toEqual(expected)
   })
@@ -62,30 +65,33 @@ describe('changes of members', () => {
     ['promoted', [addLearner(2), promote(2)], 4, ['1', '2'], []],
     ['removed', [addLearner(2), remove(2)], 5, ['1'], []],
     ['followed by another', [addLearner(2), promote(2), addLearner(3)], 5, ['1', '2'], ['3']],
-  ])('a learner that was %s counts as in etcd', async (_, entries, index, voters, learners) => {
-    expect(shown(await read([...FOUNDING, ...entries]))).toMatchObject({ index, voters, learners })
-  })
+  ])(
+    "matches etcd's store index, voters and learners for a learner that was %s",
+    async (_, entries, index, voters, learners) => {
+      expect(shown(await read([...FOUNDING, ...entries]))).toMatchObject({ index, voters, learners })
+    },
+  )
 
-  test('a promotion keeps the peer URLs, and a member may be moved to its own', async () => {
+  test("keeps peer URLs on promotion, and accepts an update to a member's current peer URL", async () => {
     const data = await read([...FOUNDING, addLearner(2), promote(2), update(SELF, SELF)])
     expect(membersOf(data).find(({ id }) => id === '2')?.peerURLs).toEqual([peerUrl(2)])
     expect(data.store.index).toBe(5)
   })
 
-  test('a learner is still one after the takeover, and the voter serves without it', async () => {
+  test('keeps a learner as a learner after the takeover, and the voter serves without it', async () => {
     const dataDir = await dataDirOf([...FOUNDING, addLearner(2, await freePort())])
     await using server = await startServer({ dataDir })
     expect(await (await fetch(`${server.url}/muster/v1/status`)).json()).toMatchObject({ learners: ['2'] })
   })
 
-  test("a learner's own data are refused with the way to go on", async () => {
+  test("refuses a learner's data directory, with an error that advises moving the voters first", async () => {
     await expect(read([add(2), version('3.4.0'), addLearner(SELF)])).rejects.toThrow(
       /member 1 is a learner; move the voting members to muster first/,
     )
   })
 })
 
-describe('older versions', () => {
+describe('logs written by older etcd versions', () => {
   const queue = [request('POST', '/1/jobs', 'done'), request('POST', '/1/jobs', 'open')]
 
   test.each<readonly [string, readonly Entry[], readonly string[]]>([
@@ -97,12 +103,12 @@ describe('older versions', () => {
       ['/jobs/00000000000000000004'],
     ],
     ['2.1, upgraded to 2.2', [version('2.1.0'), ...queue.slice(1), version('2.2.0')], ['/jobs/00000000000000000003']],
-  ])('in-order keys are named as by etcd %s', async (_, entries, expected) => {
+  ])('name in-order keys as etcd %s did', async (_, entries, expected) => {
     expect(keys(await read([add(SELF), ...entries]))).toEqual(expected)
   })
 
   test.each([request('PUT', '/1/key', 'new', { 6: 'other', 8: 1 }), request('DELETE', '/1', '', { 12: 1 })])(
-    'a request on which the releases of 2.0 disagree is refused by name (%#)',
+    'are refused if they hold a request that etcd 2.0.x releases apply differently (case %#)',
     async (entry) => {
       const entries = [add(SELF), request('PUT', '/1/key', 'old'), entry]
       await expect(read(entries)).rejects.toThrow(/etcd 2\.0 wrote them.*muster import --from/)
@@ -110,7 +116,7 @@ describe('older versions', () => {
     },
   )
 
-  test('comparisons on which they agree are no reason to refuse', async () => {
+  test('are accepted if all etcd 2.0.x releases apply their conditional writes the same way', async () => {
     const data = await read([
       ...[add(SELF), request('PUT', '/1/key', 'old'), request('PUT', '/1/key', 'new', { 6: 'old', 8: 1 })],
       ...[request('PUT', '/1/key', 'x', { 6: 'other' }), request('PUT', '/1/none', 'x', { 6: 'other', 8: 1 })],
@@ -119,7 +125,7 @@ describe('older versions', () => {
   })
 })
 
-describe('entries of API 3', () => {
+describe("log entries of etcd's v3 API", () => {
   const key = message({ 1: 'key' })
   const entry = (field: number, inner: Uint8Array): Entry => ({
     data: message({ [field]: inner, 100: message({ 1: 7 }) }),
@@ -133,7 +139,7 @@ describe('entries of API 3', () => {
     ['a compaction', entry(7, message({ 1: 1 }))],
     ['a lease', entry(8, message({ 1: 60 }))],
     ['a login', entry(1012, key)],
-  ])('%s is no reason to refuse, and takes no index', async (_, harmless) => {
+  ])('do not block the takeover or use a store index: %s', async (_, harmless) => {
     expect((await read([...FOUNDING, harmless])).store.index).toBe(2)
   })
 
@@ -141,11 +147,11 @@ describe('entries of API 3', () => {
     ['a put', entry(4, key)],
     ['a put in a transaction', entry(6, message({ 3: message({ 2: key }) }))],
     ['a put in a nested transaction', entry(6, message({ 2: message({ 4: message({ 2: message({ 2: key }) }) }) }))],
-  ])('%s is one', async (_, put) => {
+  ])('block the takeover if they write a key: %s', async (_, put) => {
     await expect(read([...FOUNDING, put])).rejects.toThrow(/--leave-api3-keys/)
   })
 
-  test('the version and the attributes of a member take an index each', async () => {
+  test('use one store index each for the cluster version and for member attributes', async () => {
     const attributes = message({ 1: SELF, 2: message({ 1: 'one', 2: peerUrl(9) }) })
     const data = await read([add(SELF), entry(1300, message({ 1: '3.5.0' })), entry(1301, attributes)])
     expect(data.store.index).toBe(3)
@@ -153,16 +159,16 @@ describe('entries of API 3', () => {
   })
 })
 
-describe('entries that a later leader replaced do not count', () => {
+describe('log entries that a later leader replaced', () => {
   const entries = [...FOUNDING, request('PUT', '/1/three'), request('PUT', '/1/four')]
 
-  test('where its own entries end with the snapshot', async () => {
+  test("are ignored when the new leader's entries end at the snapshot", async () => {
     const dataDir = await dataDirOf([...entries, { ...request('PUT', '/1/other'), index: 3, term: 2 }])
     await writeSnapshot(dataDir, 2, 3)
     expect(keys(await readToTakeOver(dataDir, false))).toEqual([])
   })
 
-  test('where it sent a snapshot', async () => {
+  test('are ignored when the new leader sent a snapshot', async () => {
     const dataDir = await dataDirOf(entries)
     await writeSnapshot(dataDir, 2, 3)
     const data = await readToTakeOver(dataDir, false)

@@ -1,4 +1,4 @@
-/** An etcd that ran with `--wal-dir` has its log outside its data directory. */
+/** Tests taking over an etcd that ran with `--wal-dir`, whose log is outside its data directory. */
 import { readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -19,7 +19,7 @@ async function expectKey(options: Parameters<typeof startServer>[0]): Promise<vo
   expect(await (await fetch(`${server.url}/v2/keys/key`)).json()).toMatchObject({ node: { modifiedIndex: 3 } })
 }
 
-test('the log is read there, and may be removed afterwards', async () => {
+test('reads the log from --wal-dir, which can be deleted after the takeover', async () => {
   const folders = await apart()
   await expectKey(folders)
   expect(await readdir(folders.walDir)).toEqual([WAL_NAME])
@@ -27,20 +27,20 @@ test('the log is read there, and may be removed afterwards', async () => {
   await expectKey(folders)
 })
 
-test('a start without the flag asks for it, and spoils nothing', async () => {
+test('a start without --wal-dir fails and suggests the flag, and a later start with it succeeds', async () => {
   const folders = await apart()
   await expect(startServer({ dataDir: folders.dataDir })).rejects.toThrow(/there is no log in .*; set --wal-dir/)
   await expectKey(folders)
 })
 
-test('an etcd that went on with its log is noticed, even without the flag', async () => {
+test('detects that etcd wrote to its log after the takeover, even without --wal-dir', async () => {
   const folders = await apart()
   await expectKey(folders)
   await writeFile(join(folders.walDir, WAL_NAME), logOf([...ENTRIES, request('PUT', '/1/later')]).bytes)
   await expect(startServer({ dataDir: folders.dataDir })).rejects.toThrow(/etcd has written to its data since/)
 })
 
-test('a log that was moved into the data directory is found, though the flag stayed', async () => {
+test('finds a log that was moved into the data directory while --wal-dir still names the old path', async () => {
   const dataDir = await dataDirOf(ENTRIES)
   await expectKey({ dataDir, walDir: join(dataDir, '..', 'gone') })
 })

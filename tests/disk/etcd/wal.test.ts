@@ -1,4 +1,4 @@
-/** Damage in etcd's log is refused wherever it is, and only what a crash leaves passes for its end. */
+/** Tests that damage anywhere in etcd's log is rejected. Only a torn write from a crash is accepted as the end of the log. */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readWal } from '../../../src/disk/etcd/wal.ts'
@@ -23,7 +23,7 @@ async function reader(): Promise<(bytes: Buffer) => Promise<number | string>> {
   }
 }
 
-test('no changed bit in a length loses an entry', async () => {
+test('a flipped bit in a record length never silently loses an entry', async () => {
   const read = await reader()
   const { bytes, starts } = puts(5, 20)
   for (const start of starts.slice(-3)) {
@@ -36,7 +36,7 @@ test('no changed bit in a length loses an entry', async () => {
   }
 })
 
-test('a sector of zeros is damage wherever a record follows it', async () => {
+test('reports a zeroed sector as damage if a record follows it', async () => {
   const read = await reader()
   const { bytes, starts } = puts(60, 100)
   for (let at = 0; at + SECTOR_BYTES <= (starts.at(-1) ?? 0); at += SECTOR_BYTES) {
@@ -44,14 +44,14 @@ test('a sector of zeros is damage wherever a record follows it', async () => {
   }
 })
 
-test('so are zeros in the place of whole records, or of a whole file', async () => {
+test('reports zeroed records or a fully zeroed file as damage', async () => {
   const read = await reader()
   const { bytes, starts } = puts(5, 20)
   expect(await read(Buffer.from(bytes).fill(0, starts.at(-3), starts.at(-1)))).toBe(DAMAGED)
   expect(await read(Buffer.alloc(bytes.length))).toBe(DAMAGED)
 })
 
-test('a last record that was written in part is the end of the log', async () => {
+test('treats a partially written last record as the end of the log', async () => {
   const read = await reader()
   const { bytes, starts, end } = puts(3, 2000)
   const last = starts.at(-1) ?? 0

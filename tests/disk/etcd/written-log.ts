@@ -1,7 +1,7 @@
 /**
- * Data directories in etcd's format, written entry by entry, for what no installed etcd writes on demand.
+ * Writes data directories in etcd's format, entry by entry, for cases that an installed etcd cannot produce on demand.
  *
- * Owns: the encoding of entries, records and snapshots. Asserts nothing.
+ * Encodes entries, records and snapshots. Contains no assertions.
  */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,7 @@
-/** From formats 1 and 2 to the present one: whole, from wherever a crash ended it, or not at all. */
+/**
+ * Tests the migration from data formats 1 and 2 to the current format. It completes, even after a crash at any step, or it leaves the data
+ * in the old format.
+ */
 
 import { cpSync, existsSync, readdirSync, statSync } from 'node:fs'
 import { appendFile, cp, open, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
@@ -90,8 +93,8 @@ async function crashesOf(directory: string): Promise<string[]> {
   return [...copies.values()]
 }
 
-describe.each(['format-1/alone', 'format-2/of-three'])('%s', (fixture) => {
-  test('a lost CURRENT, or a MANIFEST whose last record is torn, costs nothing', async () => {
+describe.each(['format-1/alone', 'format-2/of-three'])('migration of the fixture %s', (fixture) => {
+  test('loses no data when CURRENT is missing or the last MANIFEST record is torn', async () => {
     const [intact, unnamed, torn] = [await copyOf(fixture), await copyOf(fixture), await copyOf(fixture)]
     await rm(join(unnamed, 'db/CURRENT'))
     const manifest = join(torn, 'db', (await readFile(join(torn, 'db/CURRENT'), 'utf8')).trim())
@@ -100,7 +103,7 @@ describe.each(['format-1/alone', 'format-2/of-three'])('%s', (fixture) => {
     expect([(await found(unnamed)) === expected, (await found(torn)) === expected]).toEqual([true, true])
   })
 
-  test('without any MANIFEST it is refused, and salvage finds every key', async () => {
+  test('is refused without a MANIFEST, and salvage recovers every key', async () => {
     const directory = await copyOf(fixture)
     await rm(join(directory, 'db', (await readFile(join(directory, 'db/CURRENT'), 'utf8')).trim()))
     await expect(Database.open(directory)).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
@@ -118,7 +121,7 @@ describe.each(['format-1/alone', 'format-2/of-three'])('%s', (fixture) => {
     expect(kept).toEqual(expected)
   })
 
-  test('a migration that ends at any step is whole after the next start', { timeout: 120_000 }, async () => {
+  test('completes on the next start after a crash at any step', { timeout: 120_000 }, async () => {
     const directory = await copyOf(fixture)
     const crashes = await crashesOf(directory)
     const expected = await found(directory)
@@ -142,7 +145,7 @@ describe.each(['format-1/alone', 'format-2/of-three'])('%s', (fixture) => {
   })
 })
 
-test('rows that a migration to format 2 had sealed in part, or compressed, are read', async () => {
+test('reads the checksummed and compressed rows left by an unfinished migration to format 2', async () => {
   const expected = await found(await copyOf('format-1/alone'))
   const directory = await copyOf('format-1/alone')
   await inLevel(directory, async (db) => {
@@ -161,7 +164,7 @@ test('rows that a migration to format 2 had sealed in part, or compressed, are r
   expect(await found(directory)).toBe(expected)
 })
 
-describe('format 2', () => {
+describe('migration from format 2', () => {
   /** Changes the ring. `count` is that of its last batch, and the blocks from `free` on hold nothing. */
   async function changeRing(
     directory: string,
@@ -182,13 +185,13 @@ describe('format 2', () => {
   const ringOf = (directory: string): string => join(directory, 'db', 'RING')
   const LACKS = /it ends with write \d+, and write \d+ was on the disk/
 
-  test('the fixture has writes in its ring alone', async () => {
+  test('uses a fixture with writes that exist only in the RING file', async () => {
     const directory = await copyOf('format-2/alone')
     const stored = parseWriteCount(await inLevel(directory, (db) => db.get(COUNT_KEY))) as number
     expect(readSectors(await readFile(ringOf(directory)), stored).batches.length).toBeGreaterThan(0)
   })
 
-  test('a torn last write in the ring is dropped', async () => {
+  test('drops a torn last write in the RING file', async () => {
     const directory = await copyOf('format-2/alone')
     await changeRing(directory, (ring, count, free) => writeTorn(ring, count + 1, free))
     expect(await found(directory)).toBe(await found(await copyOf('format-2/alone')))
@@ -223,7 +226,7 @@ describe('format 2', () => {
         }),
       /the row .* is not what was written/,
     ],
-  ])('%s is damage at every start, and the data keep their format', async (_, damage, says) => {
+  ])('reports %s as damage on every start, and leaves the data in format 2', async (_, damage, says) => {
     const directory = await copyOf('format-2/alone')
     await damage(directory)
     for (let start = 0; start < 2; start += 1) {

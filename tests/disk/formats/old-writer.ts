@@ -1,4 +1,4 @@
-/** Writes bytes as the releases with format 2 did: sealed rows, and batches in the ring. */
+/** Writes data as the releases with format 2 did: checksummed rows, and batches in the RING file. */
 import { crc32 } from 'node:zlib'
 import type { Row } from '../../../src/store/saving/rows.ts'
 

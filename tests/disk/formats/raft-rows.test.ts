@@ -1,4 +1,4 @@
-/** The log and the facts as formats 1 and 2 kept them in rows: what is read, and what is refused. */
+/** Tests reading the Raft log and its metadata from the LevelDB rows of formats 1 and 2, and rejecting invalid rows. */
 import { crc32 } from 'node:zlib'
 import { pack } from 'msgpackr'
 import { expect, test } from 'vitest'
@@ -31,13 +31,13 @@ function page(firstIndex: number, ...terms: number[]) {
 
 const FIRST_ROWS = [fact('h', TERM, ID, 5), fact('i', 'c1', ID), fact('m', [ID], []), fact('s', 4, 1, 1, [ID], [])]
 
-test('a page makes the tail of the one before it void, and entries before the start are left out', () => {
+test('a log page overrides overlapping entries of the previous page, and entries before the log start are skipped', () => {
   const { raft } = readRaftRows([page(3, 1, 1, 1, 1, 1), page(6, 2), ...FIRST_ROWS])
   expect(raft?.entries.map(({ index, term }) => `${index}:${term}`)).toEqual(['5:1', '6:2'])
   expect(raft?.hardState).toEqual({ term: TERM, vote: ID, commitIndex: 5 })
 })
 
-test('each row that is missing or has a changed byte is refused', () => {
+test('rejects the log if a row has a changed byte, or if a row other than the last page is missing', () => {
   const rows = [page(5, 1), page(6, 1), page(7, 1), ...FIRST_ROWS]
   for (const [at, [key, value]] of rows.entries()) {
     const changed = Buffer.from(value)
@@ -48,7 +48,7 @@ test('each row that is missing or has a changed byte is refused', () => {
   }
 })
 
-test('the roster and the mark of a restore count only for their own cluster and term', () => {
+test('ignores a member binding table from another cluster, and a restore flag from another cluster or term', () => {
   const factsWith = (...rows: ReturnType<typeof fact>[]) => readRaftRows([...rows, ...FIRST_ROWS]).metadata
   expect(factsWith(fact('b', 'c1', TERM), fact('d', 'c1', '{"a":1}'))).toEqual({ isRestored: true, roster: { a: 1 } })
   expect(factsWith(fact('b', 'c2', TERM), fact('d', 'c2', '{"a":1}'))).toEqual({})

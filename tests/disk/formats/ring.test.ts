@@ -1,4 +1,4 @@
-/** The ring of format 2: what was written is read, and nothing else is. */
+/** Tests reading the RING file of format 2. Exactly the batches that were written are returned. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readSectors } from '../../../src/disk/formats/ring.ts'
@@ -19,7 +19,7 @@ const someRow: fc.Arbitrary<Row> = fc.oneof(
   someBytes.map((key): Row => ({ type: 'del', key })),
 )
 
-test('batches come back as they were written, in the order of their counts', () => {
+test('reads batches back as written, ordered by sequence number', () => {
   const someRows = fc.array(someRow, { minLength: 1, maxLength: 8 })
   fc.assert(
     fc.property(someRows, someRows, (later, earlier) => {
@@ -46,7 +46,7 @@ test('a batch may end at any byte of a sector', () => {
   }
 })
 
-test('every changed byte is damage, in the empty sectors too', () => {
+test('reports any changed byte as damage, even in an empty sector', () => {
   const file = Buffer.alloc(BLOCK_BYTES)
   write(file, [put(Buffer.alloc(600, 'v'))], 1, 0)
   for (let at = 0; at < file.length; at += 1) {
@@ -56,14 +56,14 @@ test('every changed byte is damage, in the empty sectors too', () => {
   }
 })
 
-test('a sound sector in the place of another is damage', () => {
+test('reports a valid sector at the wrong position as damage', () => {
   const file = Buffer.alloc(BLOCK_BYTES)
   write(file, [put(Buffer.alloc(600, 'v'))], 1, 0)
   file.copy(file, SECTOR_BYTES, 0, SECTOR_BYTES)
   expect(readSectors(file, 0)).toMatchObject({ batches: [], damagedAt: [SECTOR_BYTES] })
 })
 
-test('a batch that is written over an older one in part is neither whole nor damage', () => {
+test('skips a batch that only partly overwrote an older one, without reporting damage', () => {
   const [older, newer] = [Buffer.alloc(BLOCK_BYTES), Buffer.alloc(BLOCK_BYTES)]
   write(older, [put(Buffer.alloc(1200, 'o'))], 1, 0)
   write(newer, [put(Buffer.alloc(1200, 'n'))], 2, 0)

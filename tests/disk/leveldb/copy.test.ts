@@ -1,4 +1,7 @@
-/** LevelDB opens only copies. What it loses of one is noticed, and its own records start over with each. */
+/**
+ * Tests that LevelDB opens only copies of the database. Data that LevelDB loses from a copy is detected, and its LOG and MANIFEST start
+ * afresh with each copy.
+ */
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import { cp } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,7 +16,7 @@ import { DiskRig } from '../disk-rig.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
-test('a journal that LevelDB drops as it opens costs nothing, even with a crash at that moment', async () => {
+test('loses no data if LevelDB drops its journal on open, even with a crash at that moment', async () => {
   const [directory, crashed] = [await scratchDir(), await scratchDir()]
   const first = await LoneMember.start(directory, { logEntries: 4 })
   await first.work(20, 100, seeded(1))
@@ -32,7 +35,7 @@ test('a journal that LevelDB drops as it opens costs nothing, even with a crash 
   }
 })
 
-test('LOG and MANIFEST stay small however long a member runs', async () => {
+test('LOG and MANIFEST stay small after many checkpoints', async () => {
   const directory = await scratchDir()
   const rig = await DiskRig.on(await Database.open(directory, { writeBufferBytes: 64 * 1024 }))
   for (let round = 0; round < 40; round++) {
@@ -44,7 +47,7 @@ test('LOG and MANIFEST stay small however long a member runs', async () => {
   expect(records.reduce((sum, name) => sum + statSync(join(directory, name)).size, 0)).toBeLessThan(12_000)
 })
 
-test('a record can be added wherever in a block a journal ends', () => {
+test('appends a record to a journal that ends at any offset near a block boundary', () => {
   const record = Buffer.from('twenty bytes of rows')
   for (let length = 32_720; length < 32_780; length++) {
     const journal = encodeLogRecord(Buffer.alloc(length, 1), 0)

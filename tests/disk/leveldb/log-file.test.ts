@@ -1,4 +1,7 @@
-/** LevelDB's log format: what LevelDB writes is read, a tear is told from a change, and the sums are right. */
+/**
+ * Tests the reader of LevelDB's log format. It reads files written by LevelDB, distinguishes a torn write from corruption, and computes
+ * correct checksums.
+ */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
@@ -19,7 +22,7 @@ async function journalOf(sizes: readonly number[]): Promise<Buffer> {
   return readFile(join(folder, name))
 }
 
-test('the sum is CRC-32C, for any length and in pieces', () => {
+test('computes CRC-32C correctly, both at once and incrementally', () => {
   // The check value of the polynomial, and a vector of RFC 3720.
   expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283)
   expect(crc32c(Buffer.alloc(32))).toBe(0x8a9136aa)
@@ -28,8 +31,8 @@ test('the sum is CRC-32C, for any length and in pieces', () => {
   expect(maskCrc(0)).toBe(0xa282ead8)
 })
 
-describe('a journal', () => {
-  test('of batches in one block, across blocks, and up to the last byte of one, is read whole', async () => {
+describe('the LevelDB journal reader', () => {
+  test('reads batches that fit in a block, span blocks, or end exactly at a block boundary', async () => {
     // A record is 7 bytes of header, 12 of batch, and key and value with their lengths.
     for (const first of [BLOCK_BYTES - 7 - 12 - 9, BLOCK_BYTES - 7 - 12 - 9 - 7, BLOCK_BYTES - 7 - 12 - 9 - 3, 10]) {
       const { records, tornAt, damagedAt } = readLogFile(await journalOf([first, 100_000, 0, 5]))
@@ -38,7 +41,7 @@ describe('a journal', () => {
     }
   })
 
-  test('that ends within its last record is torn there, wherever that is', async () => {
+  test('reports a torn write when the file ends anywhere inside the last record', async () => {
     const bytes = await journalOf([20, 20, 70_000])
     const whole = readLogFile(bytes)
     const last = 2 * (7 + 12 + 1 + 1 + 4 + 1 + 20)
@@ -49,7 +52,7 @@ describe('a journal', () => {
     expect(readLogFile(bytes.subarray(0, last))).toMatchObject({ tornAt: undefined, damagedAt: undefined })
   })
 
-  test('that lacks a sector of its last record is torn there', async () => {
+  test('reports a torn write when a sector of the last record is zeroed', async () => {
     const bytes = await journalOf([20, 70_000])
     const last = 7 + 12 + 1 + 1 + 4 + 1 + 20
     for (let sector = 0; sector < bytes.length; sector += 512) {
@@ -58,7 +61,7 @@ describe('a journal', () => {
     }
   })
 
-  test('in which any single bit has changed is damaged, also in its last record', async () => {
+  test('reports any flipped bit as damage, even in the last record', async () => {
     const bytes = await journalOf([20, 30, 40])
     for (let bit = 0; bit < bytes.length * 8; bit += 1) {
       const changed = Buffer.from(bytes)
@@ -67,7 +70,7 @@ describe('a journal', () => {
     }
   })
 
-  test('in which a header of a record in many pieces has changed is damaged', async () => {
+  test('reports damage when a fragment header of a multi-block record is corrupted', async () => {
     const bytes = await journalOf([20, 100_000, 20])
     for (const at of [46, BLOCK_BYTES, 2 * BLOCK_BYTES, 3 * BLOCK_BYTES]) {
       for (let bit = 0; bit < 7 * 8; bit += 1) {

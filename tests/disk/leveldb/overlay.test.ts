@@ -1,4 +1,4 @@
-/** Rows laid over a scan give what writing them would. */
+/** Tests that overlaying newer rows on a table scan gives the same result as writing them. */
 
 import { ClassicLevel } from 'classic-level'
 import fc from 'fast-check'
@@ -38,7 +38,7 @@ async function tablesOf(keys: readonly string[]): Promise<readonly (readonly Tab
   return runsOf(place, manifest, names)
 }
 
-test('later rows win, deletions hide, and keys stay in order', async () => {
+test('newer rows override stored rows, deletes hide them, and keys stay sorted', async () => {
   const storedKeys = ['a', 'aa', 'ab', 'abé', 'aéb', 'b', 'bb', 'bba', 'bé', 'é', 'éa']
   const runs = await tablesOf(storedKeys)
   await fc.assert(

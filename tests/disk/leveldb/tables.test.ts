@@ -1,4 +1,7 @@
-/** What is read from the tables of a database is what LevelDB shows, whatever was written, deleted and merged until the process was killed. */
+/**
+ * Tests that reading the table files directly returns the same rows as LevelDB, after random writes, deletes and compactions by a process
+ * that was then killed.
+ */
 
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -42,7 +45,7 @@ async function compare(directory: string): Promise<{ readonly runs: number; read
   }
 }
 
-test('tables show what LevelDB does after each kill', async () => {
+test('reading the table files directly matches LevelDB after the writing process is killed', async () => {
   let mostRuns = 0
   let mostTables = 0
   await fc.assert(

@@ -1,4 +1,4 @@
-/** What is written to the log comes back, and its segments begin and go when they should. */
+/** Tests that the write-ahead log returns what was written, and that segments are created and deleted at the right time. */
 import { setImmediate as nextPass } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { HISTORY_LIMITS_DEFAULT } from '../../../src/store/options.ts'
@@ -7,7 +7,7 @@ import { command } from '../../support/store-rig.ts'
 import { DiskRig, eventsOn, startAt } from '../disk-rig.ts'
 import { append, entriesTo, entry, openLog, RECORD_BYTES, recover, segmentsOf } from './written-log.ts'
 
-test('entries of any size come back, also from several processes', async () => {
+test('recovers entries of any size, including those written after a reopen', async () => {
   const files = new MemoryFiles()
   const entries = [0, 1, 423, 424, 425, 20_000, 7].map((bytes, at) => entry(at + 1, 1, bytes))
   await append(files, entries.slice(0, 3))
@@ -15,13 +15,13 @@ test('entries of any size come back, also from several processes', async () => {
   expect(await recover(files)).toMatchObject({ entries, sequence: 4, gap: undefined })
 })
 
-test.each([1, 3, 4, 8])('an entry at index %i replaces that one and all later ones', async (index) => {
+test.each([1, 3, 4, 8])('an entry at index %i replaces the existing entry and all later ones', async (index) => {
   const files = new MemoryFiles()
   await append(files, [...entriesTo(8), entry(index, 2)])
   expect((await recover(files)).entries).toEqual([...entriesTo(index - 1), entry(index, 2)])
 })
 
-test('facts that need no sync wait for the next record, and null takes one away', async () => {
+test('unsynced metadata is written with the next record, and null deletes a metadata field', async () => {
   const files = new MemoryFiles()
   const log = await append(files, entriesTo(1))
   await log.write({ metadata: { isRestored: true, isRefounded: true } }, false)
@@ -31,7 +31,7 @@ test('facts that need no sync wait for the next record, and null takes one away'
   expect((await recover(files)).metadata).toEqual({ isRefounded: true })
 })
 
-test('records go to the disk one at a time, and each is answered only when it is there', async () => {
+test('writes records one at a time, and resolves each write only after its sync', async () => {
   const files = new MemoryFiles()
   const syncs: (() => void)[] = []
   const log = await openLog(files, { sync: (land) => new Promise((done) => syncs.push(() => done(land()))) })
@@ -45,7 +45,7 @@ test('records go to the disk one at a time, and each is answered only when it is
   expect((await recover(files)).entries).toEqual(entriesTo(5))
 })
 
-test('after a write that failed, none is made', async () => {
+test('rejects all later writes after a write fails', async () => {
   const files = new MemoryFiles()
   let syncs = 0
   const log = await openLog(files, {
@@ -57,7 +57,7 @@ test('after a write that failed, none is made', async () => {
   expect((await recover(files)).entries).toEqual(entriesTo(1))
 })
 
-test('a full segment is followed by a new one, which has all the facts', async () => {
+test('starts a new segment when one is full, and keeps the log metadata', async () => {
   const files = new MemoryFiles()
   const log = await openLog(files)
   await log.write({ metadata: { isRestored: true }, entries: [entry(1)] }, true)
@@ -72,7 +72,7 @@ test.each([
   [5, 2],
   [6, 3],
   [7, 3],
-])('a log that starts after entry %i needs its segments from number %i on', async (index, first) => {
+])('a log trimmed through entry %i needs only segment %i and later', async (index, first) => {
   const files = new MemoryFiles()
   const log = await append(files, entriesTo(7))
   await log.write({ metadata: { logStart: startAt(index, 1) } }, true)
@@ -81,14 +81,14 @@ test.each([
   expect(await recover(files)).toMatchObject({ entries: entriesTo(7).slice(3 * (first - 1)), gap: undefined })
 })
 
-test('after another state has taken its place, no earlier entry counts', async () => {
+test('discards all earlier entries when the log is reset for an installed snapshot', async () => {
   const files = new MemoryFiles()
   const log = await append(files, entriesTo(7))
   await log.write({ metadata: { logStart: startAt(4, 2) }, startsAnew: true }, true)
   expect([log.firstSegment, (await recover(files)).entries]).toEqual([4, []])
 })
 
-test('trimming deletes whole segments, and changes none of the others', async () => {
+test('trimming deletes whole segments and leaves the others unchanged', async () => {
   const files = new MemoryFiles()
   const rig = await DiskRig.on(await files.open({ segmentBytes: 2048 }))
   for (let at = 0; at < 20; at += 1) await rig.do(command.set(`/${at}`, 'v'))
@@ -103,7 +103,7 @@ test('trimming deletes whole segments, and changes none of the others', async ()
   expect((await DiskRig.on(await files.open())).store.digest()).toBe(rig.store.digest())
 })
 
-test('long values stay in their segments for as long as the history, or a reader of it, refers to them', async () => {
+test('keeps segments with large values while the history or a history reader references them', async () => {
   const files = new MemoryFiles()
   const history = { ...HISTORY_LIMITS_DEFAULT, eventsMax: 10 }
   const rig = await DiskRig.on(await files.open({ segmentBytes: 8192 }), { history })

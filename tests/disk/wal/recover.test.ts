@@ -1,4 +1,4 @@
-/** A start tells the torn end of a log from damage: the first raises no alarm, and the second always does. */
+/** Tests that recovery distinguishes a torn end of the log from damage. A torn end is never reported, and damage always is. */
 import { describe, expect, test } from 'vitest'
 import { encodeRecord, segmentsIn } from '../../../src/disk/wal/record.ts'
 import { MemoryFiles } from '../../support/memory-files.ts'
@@ -58,14 +58,14 @@ describe.each([
   ['the first of the log', 0],
   ['inside a segment', 4],
   ['the first of a segment', 6],
-])('a torn record, %s', (_, synced) => {
+])('a torn record (%s)', (_, synced) => {
   const position = (synced % 3) * RECORD_BYTES
   const salt = 0x51a70000 + Math.floor(synced / 3)
   test.each([
     ['a plain value', Buffer.alloc(1100, 'v')],
     ['a value with records that lack only the right salt', lookalike(position, salt + 1, true)],
     ['a value with records of the same segment', lookalike(position, salt, false)],
-  ])('with %s, is dropped, and the log goes on', async (_, value) => {
+  ])('is dropped, and later appends succeed, when it holds %s', async (_, value) => {
     const whole = await written(synced)
     const last = entryOf(synced + 1, 1, value)
     await append(whole, [last])
@@ -90,7 +90,7 @@ describe.each([
   })
 })
 
-test('a changed bit in any record is damage, and one in the zeros behind a record is not', async () => {
+test('reports a flipped bit in any record as damage, but not one in the zero padding', async () => {
   const files = await written(8)
   for (const segment of [0, 1, 2]) {
     const bytes = bytesOf(files, segment)
@@ -105,7 +105,7 @@ test('a changed bit in any record is damage, and one in the zeros behind a recor
   expect((await recover(files)).entries).toEqual(entriesTo(8))
 })
 
-test('a changed bit in a record that another follows is damage, also where the mark lags', async () => {
+test('reports a flipped bit in a record before the last as damage, even if the sync mark is behind', async () => {
   for (const at of [5, 600, RECORD_BYTES + 5, RECORD_BYTES + 600]) {
     const files = await written(6)
     files.mark = 0
@@ -114,7 +114,7 @@ test('a changed bit in a record that another follows is damage, also where the m
   }
 })
 
-test('a lost record in front of a torn one is damage, also where the mark lags', async () => {
+test('reports a lost record before a torn one as damage, even if the sync mark is behind', async () => {
   const files = await written(6)
   files.mark = 0
   bytesOf(files, -1).fill(0, RECORD_BYTES, 2 * RECORD_BYTES)
@@ -122,7 +122,7 @@ test('a lost record in front of a torn one is damage, also where the mark lags',
   await expect(recover(files)).rejects.toThrow('it ends with record 4, and record 5 was on the disk')
 })
 
-test('whatever stands behind the last record is no damage', async () => {
+test('ignores garbage after the last record', async () => {
   const files = await written(5)
   const { below } = chanceOf(1)
   const noise = Buffer.from(Array.from({ length: 5000 }, () => below(256)))
@@ -139,21 +139,21 @@ describe.each([
       files.files.set(path, files.files.get(path)?.subarray(0, -RECORD_BYTES) as Buffer),
   ],
 ])('a segment that %s', (_, lose) => {
-  test.each([0, 1, 2, 3])('is damage, as number %i of four', async (segment) => {
+  test.each([0, 1, 2, 3])('is reported as damage (segment %i of four)', async (segment) => {
     const files = await written(11)
     lose(files, segmentsOf(files)[segment] as string)
     expect(await damageOf(files)).toMatchObject({ missing: expect.stringContaining('the last writes') })
   })
 })
 
-test('the loss of the last segment shows after a power cut too', async () => {
+test('detects a missing last segment even after a power cut', async () => {
   const files = await written(8)
   files.powerCut({ below: () => 0 })
   files.files.delete(segmentsOf(files).at(-1) as string)
   await expect(recover(files)).rejects.toThrow('it ends with record 6, and record 7 was on the disk')
 })
 
-test('a log without its mark, or a mark without its log, is damage', async () => {
+test('reports damage if either the log or its sync mark file is missing', async () => {
   const [unmarked, empty] = [await written(2), await written(2)]
   unmarked.mark = undefined
   empty.files.clear()
@@ -161,7 +161,7 @@ test('a log without its mark, or a mark without its log, is damage', async () =>
   await expect(recover(empty)).rejects.toMatchObject({ ...DAMAGED, damage: { file: 'wal' } })
 })
 
-test('a running log finds a changed bit when it reads itself again', async () => {
+test('verify() finds a flipped bit in an open log', async () => {
   const files = new MemoryFiles()
   const log = await append(files, entriesTo(5))
   expect(await log.verify(async () => {})).toBeUndefined()
@@ -170,7 +170,7 @@ test('a running log finds a changed bit when it reads itself again', async () =>
 })
 
 test.each([false, true])(
-  'a lost middle segment keeps a member from starting, unless it is saved (%s)',
+  'a lost middle segment prevents a start unless a checkpoint covers it (covered: %s)',
   async (isSaved) => {
     const files = new MemoryFiles()
     const rig = await DiskRig.on(await files.open({ segmentBytes: 2048 }))

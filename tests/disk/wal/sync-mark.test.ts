@@ -1,4 +1,4 @@
-/** When the mark of synced writes reaches its file. */
+/** Tests when the sync mark (the count of synced writes) is written to its file. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
@@ -8,7 +8,7 @@ import { scratchDir } from '../../support/scratch.ts'
 
 const [QUICK_MS, SLOW_MS] = [0.2, 20]
 
-test('after a quick sync the mark is in its file before anything else happens, in its two places by turns', async () => {
+test('after a fast sync, writes the mark synchronously, alternating between two slots', async () => {
   const folder = await scratchDir()
   const mark = await SyncMark.open(folder)
   for (const count of [1, 2, 3]) {
@@ -19,17 +19,20 @@ test('after a quick sync the mark is in its file before anything else happens, i
   await mark.close()
 })
 
-test.each([QUICK_MS, SLOW_MS])('counts that come while another thread writes one are not lost (%d ms)', async (ms) => {
-  const folder = await scratchDir()
-  const mark = await SyncMark.open(folder)
-  mark.record(1, SLOW_MS)
-  mark.record(2, ms)
-  mark.record(3, ms)
-  await mark.close()
-  expect(await readMark(folder)).toEqual({ count: 3, place: 0 })
-})
+test.each([QUICK_MS, SLOW_MS])(
+  'keeps counts that arrive while a background write is in progress (sync time %d ms)',
+  async (ms) => {
+    const folder = await scratchDir()
+    const mark = await SyncMark.open(folder)
+    mark.record(1, SLOW_MS)
+    mark.record(2, ms)
+    mark.record(3, ms)
+    await mark.close()
+    expect(await readMark(folder)).toEqual({ count: 3, place: 0 })
+  },
+)
 
-test('a place that has changed leaves the other, and with both changed the mark says nothing', async () => {
+test('falls back to the other slot if one is corrupted, and returns undefined if both are', async () => {
   const folder = await scratchDir()
   const mark = await SyncMark.open(folder)
   for (const count of [1, 2]) mark.record(count, QUICK_MS)

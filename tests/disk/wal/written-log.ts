@@ -1,4 +1,4 @@
-/** A log in memory that a test writes, and reads as a start would. */
+/** An in-memory write-ahead log that a test writes and then recovers, as a starting member would. */
 import { WriteAheadLog } from '../../../src/disk/wal/log.ts'
 import { NO_LOG, type RecoveredLog, recoverLog } from '../../../src/disk/wal/recover.ts'
 import type { Entry } from '../../../src/raft/types.ts'

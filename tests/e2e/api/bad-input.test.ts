@@ -1,7 +1,8 @@
 /**
- * Bad input of every kind: a clear error or patience, no growth of memory, no stall.
+ * Tests that a member handles bad input of every kind: it returns a clear error or waits for the rest of the request, without memory growth
+ * or stalls.
  *
- * A probe reads a key all the while, and must be answered within an election timeout. The delays of this process itself are taken off.
+ * A probe reads a key throughout, and each read must complete within an election timeout. Delays of the test process itself are subtracted.
  */
 
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
@@ -123,8 +124,8 @@ afterEach(async () => {
   expect(member.running).toBe(true)
 })
 
-describe('a request that cannot be served', () => {
-  test('gets a clear error when a body is too long, and the largest one that is not is stored', async () => {
+describe('invalid requests', () => {
+  test('a body over the size limit returns 400, and a body at the limit is stored', async () => {
     // On a member of its own. Each backup starts the scrub, which holds a whole file while it rests: one with this value looks like a leak.
     cluster = await startCluster({ members: 1 })
     member = cluster.members[0] as MemberProcess
@@ -143,7 +144,7 @@ describe('a request that cannot be served', () => {
     await expectError(raw(put('/larger', FORM, `${body}x`)), 400, { errorCode: 210 })
   })
 
-  test('gets a clear error when a key or a head is too long', async () => {
+  test('an overlong key returns 400, and overlong headers return 431', async () => {
     await expectError(raw(`GET /v2/keys/${'k'.repeat(30_000)} HTTP/1.1\r\nHost: x\r\n\r\n`), 400, { errorCode: 209 })
     const head = await raw(`GET /v2/keys/k HTTP/1.1\r\nHost: x\r\nX-Long: ${'h'.repeat(100_000)}\r\n\r\n`)
     expect(head.status).toBe(431)
@@ -151,7 +152,7 @@ describe('a request that cannot be served', () => {
     expect((await cluster.client.get(member.url, '/d')).status).toBe(404)
   })
 
-  test('gets a clear error for bad escapes, in the path, the query and the form', async () => {
+  test('an invalid URL escape in the path, query or form returns 400', async () => {
     expect((await raw('GET /v2/keys/%zz HTTP/1.1\r\nHost: x\r\n\r\n', /400 Bad Request$/)).status).toBe(400)
     const cause = 'invalid URL escape "%zz"'
     await expectError(raw('GET /v2/keys/k?a=%zz HTTP/1.1\r\nHost: x\r\n\r\n'), 400, { errorCode: 210, cause })
@@ -161,7 +162,7 @@ describe('a request that cannot be served', () => {
     expect((await cluster.client.get(member.url, '/k')).status).toBe(404)
   })
 
-  test('is taken as it says when its body has another type: the value is empty then', async () => {
+  test('a PUT whose body is not a form stores an empty value', async () => {
     for (const type of ['application/json', 'text/plain', 'multipart/form-data; boundary=x', 'nonsense']) {
       expect((await raw(put('/typed', `Content-Type: ${type}\r\n`, '{"value":"x"}'))).status).toBeLessThan(300)
       expect((await cluster.client.get(member.url, '/typed')).body?.node?.value).toBe('')
@@ -169,7 +170,7 @@ describe('a request that cannot be served', () => {
     await expectError(raw(put('/typed', 'Content-Type: ;;\r\n', 'value=x')), 400, { errorCode: 210 })
   })
 
-  test('is no request at all: the connection is closed, with an answer where one can be given', async () => {
+  test('bytes that are not HTTP close the connection, and an unsupported method returns 405', async () => {
     for (const bytes of [
       '\u0000\u0001\u0002\u0003\r\n\r\n',
       'HELLO\r\n\r\n',
@@ -185,8 +186,8 @@ describe('a request that cannot be served', () => {
   })
 })
 
-describe('mischief that goes on', () => {
-  test('costs no memory, and never keeps others waiting', async () => {
+describe('sustained bad traffic', () => {
+  test('repeated invalid and abandoned requests neither leak memory nor stall other clients', async () => {
     const round = async (): Promise<void> => {
       const tooLong = 'value='.padEnd(BODY_BYTES_MAX + 1, 'x')
       await Promise.all(Array.from({ length: 4 }, () => raw(put('/larger', FORM, tooLong))))
@@ -201,7 +202,7 @@ describe('mischief that goes on', () => {
     expectNoStall()
   })
 
-  test(`nonsense at every path (seed ${SEED}) costs no memory, leaves nothing open, and never keeps others waiting`, {
+  test(`random malformed requests to every route (seed ${SEED}) leak no memory or sockets and stall no other client`, {
     timeout: 120_000,
   }, async () => {
     const nonsense = new Nonsense(SEED, await allRoutes())
@@ -217,7 +218,7 @@ describe('mischief that goes on', () => {
     expect((await cluster.client.put(member.url, '/after', { value: 'served' })).status).toBe(201)
   })
 
-  test('a flood of wrong passwords costs one hash at a time, and keeps nobody else waiting', async () => {
+  test('a flood of wrong passwords is hashed one at a time and does not block other users', async () => {
     const names = Array.from({ length: NEWCOMERS }, (_, n) => `user${n}`)
     const make = async (path: string, body: object): Promise<void> => {
       expect(await askAs('', '127.0.0.2', 'PUT', `/v2/auth/${path}`, { body: JSON.stringify(body) })).toBeLessThan(300)
@@ -256,7 +257,7 @@ describe('mischief that goes on', () => {
     expectNoStall()
   }, 120_000)
 
-  test('half-sent requests are waited for, and finished ones are served', async () => {
+  test('a request that arrives slowly is served once complete, without blocking other clients', async () => {
     const socket = open()
     let text = ''
     socket.on('data', (chunk: Buffer) => {
@@ -273,7 +274,7 @@ describe('mischief that goes on', () => {
     expectNoStall()
   })
 
-  test('10,000 idle connections are borne, and leave nothing behind', async () => {
+  test('the member keeps serving with 10,000 idle connections, and releases their sockets when they close', async () => {
     // Children may have as many.
     const wanted = Math.min(IDLE_CONNECTIONS, openFilesMax() - SPARE_FILES)
     if (wanted < IDLE_CONNECTIONS)

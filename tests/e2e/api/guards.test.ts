@@ -1,4 +1,7 @@
-/** What real members and proxies do about strangers without being told: web pages on loopback, a peer port on a network. */
+/**
+ * Tests the default protections of real members and proxies against untrusted clients: web pages that reach a loopback port, and a peer
+ * port that is exposed to a network.
+ */
 import { request } from 'node:http'
 import { expect, onTestFinished, test } from 'vitest'
 import { NODE } from '../../support/child.ts'
@@ -28,7 +31,7 @@ function statusOf(port: number, path: string, headers: Record<string, string>, m
 
 const pageAt = (host: string) => ({ host, origin: `http://${host}` })
 
-test('a web page under a foreign name gets nothing from a member, at either port', async () => {
+test('a member rejects browser requests with an unknown Host header on both the client and peer ports', async () => {
   const member = await startMember(['--advertise-client-urls', 'http://solo.test:2379'])
   const { clientPort, peerPort } = member.spec
   expect(await statusOf(clientPort, '/v2/keys/k?value=1', pageAt('other.test'), 'PUT')).toBe(421)
@@ -40,7 +43,7 @@ test('a web page under a foreign name gets nothing from a member, at either port
   expect(member.output).not.toContain('the peer port is open')
 })
 
-test('a proxy refuses such a page by itself, also before a member that would answer it', async () => {
+test('a proxy rejects browser requests with an unknown Host header even if its member would accept them', async () => {
   const { spec } = await startMember(['--host-whitelist', '*'])
   expect(await statusOf(spec.clientPort, '/v2/keys/', pageAt('other.test'))).toBe(200)
   const port = await freePort()

@@ -1,4 +1,4 @@
-/** What an import does to the history of a real cluster. */
+/** Tests how `muster import` affects the history of a real cluster. */
 import { expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../../src/client/client.ts'
 import { planThree } from '../../support/comebacks.ts'
@@ -10,7 +10,7 @@ function clientOf({ url }: { readonly url: string }): MusterClient {
   return client
 }
 
-test('rolling one prefix back with import leaves the history of other keys, and a part of another cluster does too', async () => {
+test('importing an export, or a prefix of another cluster, preserves the history of other keys', async () => {
   const [here, there] = [await planThree(), await planThree()]
   await Promise.all([here.start(), there.start()])
   const [client, other] = [clientOf(here.members[0]), clientOf(there.members[0])]

@@ -1,11 +1,11 @@
-/** After a million writes of keys with a TTL, an earlier change of a key without one can still be read and taken back. */
+/** Tests that an earlier change to a key without a TTL can still be read and reverted after a million writes of keys with a TTL. */
 import { expect, test } from 'vitest'
 import { MusterClient } from '../../../src/client/client.ts'
 import { clusterOfFile } from '../../support/cluster.ts'
 
 const cluster = clusterOfFile({ members: 1 })
 
-test('also after a kill', async () => {
+test('a change to a permanent key can be read and reverted after a million TTL writes and a crash', async () => {
   await using client = new MusterClient({ endpoints: cluster().urls, timeoutMs: 60_000 })
   await client.set('/app/limit', '50')
   const { index } = await client.set('/app/limit', '80')

@@ -1,9 +1,12 @@
-/** The largest transaction. Each member applies it in one step. How long that takes is a matter for `bench/`, and not for this test. */
+/**
+ * Tests the largest allowed transaction. Each member applies it in one step. The benchmarks in `bench/` measure how long that takes; this
+ * test does not.
+ */
 import { expect, test } from 'vitest'
 import { MusterClient } from '../../../src/client/client.ts'
 import { planThree, REJOIN, wipe } from '../../support/comebacks.ts'
 
-test('10,000 changes go through a follower, are taken back, and reach a new disk with their author', async () => {
+test('a 10,000-change transaction commits via a follower, can be reverted, and replicates to a wiped member', async () => {
   // On a busy machine that step can outlast the usual timeout, and a new leader may lose the transaction.
   const { cluster, members, start } = await planThree({ args: [REJOIN, '--election-timeout=5000'] })
   await start()

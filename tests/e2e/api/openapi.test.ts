@@ -1,6 +1,6 @@
 /**
- * docs/openapi.yaml has the routes, methods, parameters and error codes that a member has, and no others. The tables of the API pages
- * have them too. That real answers fit its schemas is tested with the pages (`api-pages.test.ts`).
+ * Tests that docs/openapi.yaml lists exactly the routes, methods, parameters and error codes that a member supports, and that the tables on
+ * the API pages list them too. `api-pages.test.ts` checks real responses against the schemas.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -34,7 +34,7 @@ const SPELLINGS: Readonly<Record<string, string>> = {
 /** One handler serves these, so its `Allow` has the methods of all three. */
 const MEMBERS = /^\/v2\/members/
 
-test('it has every route but the files of the console, and no other', async () => {
+test("the OpenAPI spec lists exactly the routes that a member serves, except the console's files", async () => {
   const served = [...(await allRoutes()), '/v2/members/leader']
   const api = served.filter((path) => !path.endsWith('/') && !path.startsWith('/muster/console'))
   expect(sorted(OPERATIONS.map(({ path }) => filled(path)))).toEqual(
@@ -42,7 +42,7 @@ test('it has every route but the files of the console, and no other', async () =
   )
 })
 
-test('each route has the methods that a member allows there', async () => {
+test("the OpenAPI spec lists the same methods for each route as the member's Allow header", async () => {
   // The first answers every method alike, and the second all others with status 501.
   const withoutAllow = ['/metrics', '/v1/kv/{key}']
   for (const path of sorted(OPERATIONS.map((each) => each.path)).filter((each) => !withoutAllow.includes(each))) {
@@ -56,13 +56,13 @@ test('each route has the methods that a member allows there', async () => {
   }
 })
 
-test('the parameters of /v2/keys are those that a member reads, in the document and on the page', () => {
+test('the OpenAPI spec and the API page list exactly the /v2/keys parameters that a member parses', () => {
   const known = sorted(Object.keys(emptyForm()))
   expect(queryOf('/v2/keys/{key}')).toEqual(known)
   expect(sorted(found(read('docs/api-v2.md'), /^\| `(\w+)` \| (?:GET|PUT|POST|DELETE)\b/gm))).toEqual(known)
 })
 
-test('no operation offers a body that a generated client could send as JSON by mistake', () => {
+test('the OpenAPI spec declares only JSON request bodies, and none for key routes', () => {
   const types = OPERATIONS.flatMap(({ requestBody }) => Object.keys(requestBody?.content ?? {}))
   expect([...new Set(types)]).toEqual(['application/json'])
   expect(OPERATIONS.filter(({ path, requestBody }) => path.endsWith('/{key}') && requestBody)).toEqual([])
@@ -80,11 +80,14 @@ function notOnPage(names: readonly string[]): readonly string[] {
   return names.filter((name) => !new RegExp(`[\`"?]${name}[\`"=]`).test(page))
 }
 
-test.each(['events', 'history'])('/muster/v1/%s has the parameters that a member knows', async (name) => {
-  const known = await expected(`/muster/v1/${name}?odd=1`)
-  expect(queryOf(`/muster/v1/${name}`)).toEqual(known)
-  expect(notOnPage(known)).toEqual([])
-})
+test.each(['events', 'history'])(
+  'the documented parameters of /muster/v1/%s match those that a member accepts',
+  async (name) => {
+    const known = await expected(`/muster/v1/${name}?odd=1`)
+    expect(queryOf(`/muster/v1/${name}`)).toEqual(known)
+    expect(notOnPage(known)).toEqual([])
+  },
+)
 
 test.each([
   ['Transaction', 'txn', { odd: 1 }],
@@ -92,19 +95,19 @@ test.each([
   ['SetChange', 'txn', { changes: [{ action: 'set', odd: 1 }] }],
   ['DeleteChange', 'txn', { changes: [{ action: 'delete', odd: 1 }] }],
   ['Revert', 'revert', { odd: 1 }],
-])('%s has the fields that a member knows', async (schema, name, body) => {
+])('the %s schema lists exactly the fields that a member accepts', async (schema, name, body) => {
   const known = await expected(`/muster/v1/${name}`, body)
   expect(sorted(Object.keys(SCHEMAS[schema]?.properties ?? {}))).toEqual(known)
   expect(notOnPage(known)).toEqual([])
 })
 
-test('the page has every parameter of the routes under /muster/v1', () => {
+test('the API page documents every parameter of the routes under /muster/v1', () => {
   const names = OPERATIONS.flatMap(({ path, query }) => (path.startsWith('/muster/v1/') ? query : []))
   expect(names).toContain('digest')
   expect(notOnPage(names)).toEqual([])
 })
 
-test("Consul's listings have the parameters that their sources know", () => {
+test('the documented parameters of the Consul routes match those in the source code', () => {
   const [list = ''] = found(read('src/http/consul/query.ts'), /^const EVERYWHERE = \[(.*)\]/gm)
   for (const [route, listingOf] of Object.entries(LISTINGS)) {
     const { path = route } = OPERATIONS.find((each) => filled(each.path) === filled(`/v1${route}`)) ?? {}
@@ -113,7 +116,7 @@ test("Consul's listings have the parameters that their sources know", () => {
   expect(queryOf('/v1/kv/{key}')).toEqual(sorted([...found(list, /'(\w+)'/g), ...KV_FILTERS]))
 })
 
-test('the document and the page have every error code, the page with its status and message', () => {
+test('the OpenAPI spec lists every error code, and the API page adds its status and message', () => {
   expect(SCHEMAS['KeyError']?.properties?.['errorCode']?.enum).toEqual(Object.keys(ERRORS).map(Number))
   const [, section = ''] = read('docs/api-v2.md').split('\n## Error codes\n')
   expect(found(section, /^\| (\d+ \| \d+ \| [^|]+) \| \S/gm)).toEqual(
@@ -121,7 +124,7 @@ test('the document and the page have every error code, the page with its status 
   )
 })
 
-test('the document and the page have the limits of a transaction', () => {
+test('the OpenAPI spec and the limits page state the actual transaction limits', () => {
   const { changesMax, conditionsMax, unchangedMax, directoriesMax, noteCharsMax } = TRANSACTION_LIMITS
   expect(SCHEMAS['Transaction']?.properties).toMatchObject({
     changes: { maxItems: changesMax },

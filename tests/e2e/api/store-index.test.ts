@@ -1,10 +1,13 @@
-/** The store index of three members is taken on: all agree, and neither a crash nor a new leader takes it back. */
+/**
+ * Tests advancing the store index of a three-member cluster: all members agree on it, and neither a crash nor a leader change rolls it
+ * back.
+ */
 import { expect, test } from 'vitest'
 import { MusterClient } from '../../../src/client/client.ts'
 import { startCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 
-test('an index that a follower was asked to take on is that of all, and stays through crashes', async () => {
+test('advancing the store index through a follower applies to all members and survives crashes', async () => {
   const cluster = await startCluster()
   const [follower] = await cluster.followers()
   if (follower === undefined) throw new Error('three members have a follower')

@@ -1,8 +1,8 @@
 /**
- * 1,000 keys with TTLs of 1 to 5 s expire once each and never early, also when the leader is lost.
+ * Tests that 1,000 keys with TTLs of 1 to 5 s each expire once and never early, even when the leader is lost.
  *
- * How late they expire depends on the machine, so the row `ttl` of the benchmark measures it. `replica/expiry-time.test.ts` shows, with
- * a clock of its own, that a leader expires a key as soon as it is due.
+ * How late they expire depends on the machine, so the benchmark's `ttl` row measures that. `replica/expiry-time.test.ts` uses a fake clock
+ * to show that a leader expires a key as soon as it is due.
  */
 import { describe, expect, test } from 'vitest'
 import { type Cluster, clusterOfFile } from '../../support/cluster.ts'
@@ -56,7 +56,7 @@ function early(expiries: readonly WatchedEvent[], briefs: ReadonlyMap<string, Br
 }
 
 describe('1,000 keys with TTLs of 1 to 5 s', () => {
-  test('expire once each, and never early', async () => {
+  test('each key expires exactly once, and never early', async () => {
     const cluster = clusterOf()
     const leader = await cluster.leader()
     const fromIndex = (await cluster.client.get(leader.url, '/')).etcdIndex + 1
@@ -70,7 +70,7 @@ describe('1,000 keys with TTLs of 1 to 5 s', () => {
     expect(new Set(expiries.map(({ key }) => key)).size).toBe(KEYS)
   })
 
-  test('none expires early when the leader is killed while they run, and all do in the end', async () => {
+  test('all keys expire, and none early, when the leader is killed partway through', async () => {
     const cluster = clusterOf()
     const leader = await cluster.leader()
     const [follower] = await cluster.followers()

@@ -1,4 +1,4 @@
-/** A user's first minutes, word for word: curl against one member. Bodies are compared as text. */
+/** Runs a new user's first curl commands against one member. Response bodies are compared as exact text. */
 
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -50,8 +50,8 @@ async function watchInBackground(query: string): Promise<Child> {
   return watch
 }
 
-describe('the walkthrough', () => {
-  test('a first PUT answers 201 with the node and the four headers', async () => {
+describe('curl walkthrough of the v2 API', () => {
+  test('the first PUT of a key returns 201 with the node and the etcd and Raft headers', async () => {
     const n = (await indexNow()) + 1
     const { status, headers, body } = await curlWithHeaders('-L', '-X', 'PUT', `${keys}/message`, '-d', 'value=Hello')
     expect(body).toBe(
@@ -67,7 +67,7 @@ describe('the walkthrough', () => {
     })
   })
 
-  test('GET reads it, and a second PUT shows what was there before', async () => {
+  test('GET returns the key, and a second PUT returns the old value in prevNode', async () => {
     const n = await indexNow()
     const got = await curlWithHeaders('-L', `${keys}/message`)
     expect(got.status).toBe(200)
@@ -94,7 +94,7 @@ describe('the walkthrough', () => {
     )
   })
 
-  test('DELETE takes it away, and then it is not found', async () => {
+  test('DELETE removes the key, and a later GET returns 404', async () => {
     const n = await indexNow()
     const { status, body } = await curlWithHeaders('-L', '-X', 'DELETE', `${keys}/message`)
     expect(status).toBe(200)
@@ -108,7 +108,7 @@ describe('the walkthrough', () => {
     expect(gone.headers['X-Etcd-Index']).toBe(String(n + 1))
   })
 
-  test('a key with a TTL says when it expires, and does', async () => {
+  test('a key with a TTL reports its expiration time and then expires', async () => {
     const n = (await indexNow()) + 1
     const watch = await watchInBackground('/brief?wait=true')
     const { status, body } = await curlWithHeaders('-L', '-X', 'PUT', `${keys}/brief`, '-d', 'value=x', '-d', 'ttl=1')
@@ -138,14 +138,14 @@ describe('the walkthrough', () => {
     expect(await curl(`${keys}/kept`)).not.toContain('expiration')
   })
 
-  test('wait answers with the next change', async () => {
+  test('wait=true returns the next change', async () => {
     const watch = await watchInBackground('/news?wait=true')
     const put = await curl('-X', 'PUT', `${keys}/news`, '-d', 'value=one')
     expect((await watch.exited).code).toBe(0)
     expect(watch.stdout).toBe(put)
   })
 
-  test('wait with waitIndex answers with a change that was', async () => {
+  test('wait=true with a past waitIndex returns the change at that index', async () => {
     const n = await indexNow()
     const { status, headers, body } = await curlWithHeaders(`${keys}/news?wait=true&waitIndex=${n}`)
     expect(status).toBe(200)
@@ -155,7 +155,7 @@ describe('the walkthrough', () => {
     )
   })
 
-  test('a recursive watch sees what happens below, a stream sees all of it', async () => {
+  test('a recursive streaming watch receives every change under the directory', async () => {
     const stream = await watchInBackground('/tree?wait=true&recursive=true&stream=true')
     const events: string[] = []
     for (const name of ['a', 'b/c', 'a']) {
@@ -168,7 +168,7 @@ describe('the walkthrough', () => {
     await eventually('the watcher to be gone', async () => (await watchers()) === 0)
   })
 
-  test('POST makes in-order keys, which a sorted listing shows in order', async () => {
+  test('POST creates in-order keys, and a sorted listing returns them in order', async () => {
     const n = (await indexNow()) + 1
     const first = await curlWithHeaders('-X', 'POST', `${keys}/queue`, '-d', 'value=Job1')
     expect(first.status).toBe(201)
@@ -186,7 +186,7 @@ describe('the walkthrough', () => {
     )
   })
 
-  test('directories are made, listed, and removed only when told so', async () => {
+  test('a directory can be created and listed, and deleting a non-empty one requires recursive=true', async () => {
     const n = (await indexNow()) + 1
     const made = await curlWithHeaders('-X', 'PUT', `${keys}/dir`, '-d', 'dir=true')
     expect(made.status).toBe(201)
@@ -246,13 +246,13 @@ describe('the walkthrough', () => {
     )
   })
 
-  test('a value from a file or with odd characters comes back as it went in', async () => {
+  test('a value with newlines, quotes and non-ASCII characters is returned unchanged', async () => {
     const value = 'line one\nline two & "quoted" <tag> ü €'
     await curl('-X', 'PUT', `${keys}/odd`, '--data-urlencode', `value=${value}`)
     expect(JSON.parse(await curl(`${keys}/odd`))).toMatchObject({ node: { value } })
   })
 
-  test('a waitIndex that is no number is refused in the words of the API', async () => {
+  test('a non-numeric waitIndex returns 400 with error code 203', async () => {
     const answer = await curlWithHeaders(`${keys}/news?wait=true&waitIndex=abc`)
     expect(answer.status).toBe(400)
     expect(answer.body).toBe(
@@ -260,7 +260,7 @@ describe('the walkthrough', () => {
     )
   })
 
-  test('version, health, machines, members and statistics answer', async () => {
+  test('the version, health, machines, members and stats endpoints respond', async () => {
     const base = keys.replace('/v2/keys', '')
     expect(await curl(`${base}/version`)).toBe('{"etcdserver":"2.3.8","etcdcluster":"2.3.0"}')
     expect(JSON.parse(await curl(`${base}/health`))).toEqual({ health: 'true' })

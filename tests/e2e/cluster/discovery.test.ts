@@ -1,4 +1,7 @@
-/** Members that find each other, as real processes: through a token that another musterd hosts, and not when they come too late. */
+/**
+ * Tests cluster discovery with real processes: members find each other through a token that another musterd hosts, and cannot join once the
+ * cluster is full.
+ */
 
 import { spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
@@ -52,7 +55,7 @@ async function hostToken(folder: string, size: number): Promise<string> {
 const READY = /^musterd is ready: .*$/m
 
 describe('--discovery', () => {
-  test('three find each other through a fourth, a fourth becomes a proxy for them, and restarts ask nobody', async () => {
+  test('three members bootstrap from a token, a fourth becomes a proxy, and restarts skip discovery', async () => {
     const folder = await scratchDir()
     const token = await hostToken(folder, 3)
     const members = [
@@ -89,7 +92,7 @@ describe('--discovery', () => {
     await lateAgain.untilOutput(/^musterd is ready: proxy "late" /m)
   })
 
-  test('who comes too late ends with status 1 if told to, and so does one whose data were lost', async () => {
+  test('exits with 1 if the cluster is full with --discovery-fallback exit, or if a member lost its data', async () => {
     const folder = await scratchDir()
     const token = await hostToken(folder, 2)
     const [first, second] = [
@@ -115,7 +118,7 @@ const hasNamespaces = spawnSync('unshare', ['-rnm', 'ip', 'link', 'set', 'lo', '
 
 describe('--discovery-srv', () => {
   test.skipIf(!hasNamespaces)(
-    'two find each other by the DNS of their machine (skipped without unshare and ip)',
+    'two members find each other through DNS SRV records (skipped without unshare and ip)',
     async () => {
       const folder = await scratchDir()
       const resolvConf = join(folder, 'resolv.conf')

@@ -1,8 +1,8 @@
 /**
- * What it costs clients when the leader's process ends.
+ * Tests how the end of the leader's process affects clients.
  *
- * If it is killed, the others elect a leader without waiting for the election timeout. If it is told to stop, a write fails only when its
- * connection is closed. The rows `kill9` and `sigterm` of the benchmark measure the milliseconds.
+ * If the leader is killed, the other members elect a new one without waiting for the election timeout. If it shuts down gracefully, a write
+ * fails only when its connection is closed. The benchmark's `kill9` and `sigterm` rows measure the duration.
  */
 
 import { setTimeout as wait } from 'node:timers/promises'
@@ -77,13 +77,13 @@ async function crashLeader(cluster: Cluster) {
   return steady.writes.filter(({ fate }) => fate !== 'acknowledged')
 }
 
-describe('losing the leader', () => {
-  test('kill -9 costs no election timeout, and no write through a survivor fails', async () => {
+describe('leader failover', () => {
+  test('after kill -9, failover does not wait for the election timeout and no write to a survivor fails', async () => {
     const failed = await crashLeader(await startPatientCluster())
     expect(failed).toEqual([])
   })
 
-  test('SIGTERM under load ends in order, and fails no write but those whose connection it closed', async () => {
+  test('on SIGTERM under load the leader exits cleanly, and only writes on closed connections fail', async () => {
     const cluster = await startPatientCluster()
     const leader = await cluster.leader()
     const { client, urls } = cluster

@@ -1,4 +1,7 @@
-/** `muster member` on a cluster that grows from one member: what is refused for now says what to wait for, and `--wait` waits. */
+/**
+ * Tests `muster member` on a cluster that grows from one member. A temporary rejection explains what to wait for, and `--wait` waits for
+ * it.
+ */
 import { expect, test } from 'vitest'
 import { ChangingCluster } from '../../support/changing-cluster.ts'
 import { type Child, NODE } from '../../support/child.ts'
@@ -18,7 +21,7 @@ async function planned(added: Child, peerPort: number): Promise<MemberProcess> {
 
 const idIn = (added: Child): string => / with ID (\w+) /.exec(added.stdout)?.[1] ?? ''
 
-test('a second and a third member are added in one go: the third is refused for now, or waited for', async () => {
+test('adding a third member before the second has started is rejected, or waits with --wait', async () => {
   const cluster = await ChangingCluster.start(['m1'])
   const [m1] = cluster.members
   const muster = (...words: readonly string[]): Child =>
@@ -61,7 +64,7 @@ test('a second and a third member are added in one go: the third is refused for 
   expect(await m2.child.exited).toEqual({ code: 0, signal: null })
 })
 
-test('the last member cannot be removed, and the answer says what to do', async () => {
+test('removing the last member fails with an error that says to add another first', async () => {
   const cluster = await ChangingCluster.start(['m1'])
   const [m1] = cluster.members
   if (m1 === undefined) throw new Error('one member was planned')

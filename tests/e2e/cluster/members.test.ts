@@ -1,4 +1,4 @@
-/** A cluster whose members change while it serves, as real processes. */
+/** Tests membership changes in a running cluster of real processes. */
 import { spawnSync } from 'node:child_process'
 import { rm } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
@@ -34,8 +34,8 @@ function numberOf(value: string | undefined): number {
   return Number(value?.split('-')[1])
 }
 
-describe('members that change', () => {
-  test('a cluster of three is rolled to entirely new members under load: no write is lost, and none fails but on its way to a member that goes', async () => {
+describe('membership changes', () => {
+  test('replacing all three members under load loses no write, and fails only writes sent to a departing member', async () => {
     const cluster = await ChangingCluster.start(['m1', 'm2', 'm3'])
     const loads = new Map(cluster.members.map((member) => [member, loadOn(cluster, member)]))
     const gone: WriteLoad[] = []
@@ -79,7 +79,7 @@ describe('members that change', () => {
     }
   })
 
-  test('a member that was removed refuses to start again, and one that was down meanwhile learns of it from another', async () => {
+  test('a removed member refuses to restart, even if it was down when it was removed', async () => {
     const cluster = await ChangingCluster.start(['m1', 'm2', 'm3', 'm4'], HASTY)
     const [m1, m2, m3] = cluster.members
     if (m1 === undefined || m2 === undefined || m3 === undefined) throw new Error('three members were planned')
@@ -101,7 +101,7 @@ describe('members that change', () => {
     })
   })
 
-  test('a member that was down while others came is found by them, though it knows none that could tell it who they are', async () => {
+  test('a member that was down during membership changes catches up from a leader that it has never seen', async () => {
     const cluster = await ChangingCluster.start(['m1', 'm2', 'm3'], HASTY)
     const [m1, m2, m3] = cluster.members
     if (m1 === undefined || m2 === undefined || m3 === undefined) throw new Error('three members were planned')
@@ -122,7 +122,7 @@ describe('members that change', () => {
     await cluster.untilEqual()
   })
 
-  test('a member that was added is a learner until it has caught up, and promoting waits for that', async () => {
+  test('an added member is a learner until it has caught up, and promote() waits until then', async () => {
     const cluster = await ChangingCluster.start(['m1'], HASTY)
     const [m1] = cluster.members
     if (m1 === undefined) throw new Error('one member was planned')
@@ -151,7 +151,7 @@ describe('members that change', () => {
     await eventually('the size of the data', async () => ((await client.status()).dataBytes ?? 0) > 0)
   })
 
-  test('who joins with other members than the cluster has is told so', async () => {
+  test('a joining member exits with an error if its --initial-cluster does not match the cluster', async () => {
     const cluster = await ChangingCluster.start(['m1'], HASTY)
     const [m1] = cluster.members
     if (m1 === undefined) throw new Error('one member was planned')
@@ -185,7 +185,7 @@ describe('members that change', () => {
     await cluster.untilEqual()
   })
 
-  test('a newcomer whose client port is taken costs the cluster nothing, and may come again with an empty data directory', async () => {
+  test('a new member whose client port is taken does not block writes, and can retry with an empty data directory', async () => {
     const cluster = await ChangingCluster.start(['m1'], HASTY)
     const [m1] = cluster.members
     if (m1 === undefined) throw new Error('one member was planned')
@@ -201,7 +201,7 @@ describe('members that change', () => {
     await cluster.untilEqual()
   })
 
-  test('a member whose data were lost cannot found the cluster again, nor join it under its old id', async () => {
+  test('a member that lost its data can neither bootstrap the cluster again nor rejoin under its old id', async () => {
     const cluster = await ChangingCluster.start(['m1', 'm2', 'm3'], HASTY)
     const [m1, m2] = cluster.members
     if (m1 === undefined || m2 === undefined) throw new Error('members were planned')
@@ -221,7 +221,7 @@ describe('members that change', () => {
     await cluster.untilEqual()
   })
 
-  test('one of a dead majority becomes a cluster of its own with all keys and indexes, and grows again', async () => {
+  test('--force-new-cluster makes one member a new cluster that keeps all keys and indexes and can grow', async () => {
     const cluster = await ChangingCluster.start(['m1', 'm2', 'm3'], HASTY)
     const [m1, m2, m3] = cluster.members
     if (m1 === undefined || m2 === undefined || m3 === undefined) throw new Error('members were planned')
@@ -252,7 +252,7 @@ describe('members that change', () => {
     }
   })
 
-  test('a member that moves to another port is found there once its peer URLs are changed', async () => {
+  test('a member is reachable on a new peer port once its peer URLs are updated', async () => {
     const cluster = await ChangingCluster.start(['m1', 'm2', 'm3'], HASTY)
     const [m1, m2] = cluster.members
     if (m1 === undefined || m2 === undefined) throw new Error('members were planned')
@@ -279,7 +279,7 @@ describe('members that change', () => {
   })
 
   test.skipIf(!hasEtcdctl)(
-    'etcdctl lists, adds, moves and removes members (skipped where etcdctl is missing)',
+    'etcdctl lists, adds, updates and removes members (skipped where etcdctl is missing)',
     async () => {
       const cluster = await ChangingCluster.start(['m1', 'm2', 'm3'], HASTY)
       const [m1] = cluster.members

@@ -1,4 +1,4 @@
-/** A proxy whose member is frozen finds out by itself, though none of its clients waits long enough to make it fail. */
+/** Tests that a proxy detects a frozen member by itself, even though no client waits long enough for a request to that member to fail. */
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -6,7 +6,7 @@ import { initCluster } from '../../support/init-cluster.ts'
 
 const CLIENT_MS_MAX = 3000
 
-test('a watch is cut, and clients with a limit of 3 s are served again', async () => {
+test('when its member freezes, a proxy closes open watches and serves clients with a 3 s timeout again', async () => {
   const { seats, startMembers, start } = await initCluster()
   const members = await startMembers()
   const url = `http://127.0.0.1:${await freePort()}`

@@ -1,4 +1,4 @@
-/** `--proxy`, as real processes: in front of three members, while they come and go. */
+/** Tests `--proxy` with real processes, in front of three members that stop and restart. */
 
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -21,8 +21,8 @@ async function startProxy(folder: string, initialCluster: string, mode = 'on') {
   return { url, child, start }
 }
 
-describe('a proxy', () => {
-  test('survives its members one after the other, loses no write, and remembers where they are', async () => {
+describe('proxy mode', () => {
+  test("loses no write while each member restarts in turn, and persists the members' URLs", async () => {
     const cluster = await startCluster()
     const folder = await scratchDir()
     const initialCluster = cluster.members[0]?.spec.initialCluster ?? ''
@@ -59,7 +59,7 @@ describe('a proxy', () => {
     await eventually('it to serve again', async () => (await curl(`${url}/v2/keys/n`)).includes(`"value":"${written}"`))
   })
 
-  test('that is read-only lets reads and watches through', async () => {
+  test('a read-only proxy forwards reads and watches, and rejects writes with 501', async () => {
     const cluster = await startCluster({ members: 1 })
     const initialCluster = cluster.members[0]?.spec.initialCluster ?? ''
     const { url } = await startProxy(await scratchDir(), initialCluster, 'readonly')
@@ -72,7 +72,7 @@ describe('a proxy', () => {
     expect(await watch).toContain('"action":"set"')
   })
 
-  test('over the data of a member is a member, with a warning', async () => {
+  test('--proxy is ignored with a warning if the data directory belongs to a member', async () => {
     const cluster = await startCluster({ members: 1 })
     const [member] = cluster.members
     await member?.terminate()
@@ -84,7 +84,7 @@ describe('a proxy', () => {
     expect(again.stderr).toContain('--proxy is ignored: the data directory is that of a member')
   })
 
-  test('and a member in one directory are refused, whatever is asked for', async () => {
+  test('a data directory with both member and proxy data is rejected, whatever --proxy is set to', async () => {
     const cluster = await startCluster({ members: 1 })
     const [member] = cluster.members
     await member?.terminate()
@@ -102,7 +102,7 @@ describe('a proxy', () => {
     await member?.untilReady()
   })
 
-  test('starts where the first start of a member failed', async () => {
+  test('starts in a data directory left by a member whose first start failed', async () => {
     const cluster = await startCluster({ members: 1 })
     const folder = await scratchDir()
     const dataDir = join(folder, 'proxy.etcd')
@@ -116,7 +116,7 @@ describe('a proxy', () => {
     )
   })
 
-  test('refuses the data of an etcd that hold nothing, and a place where it may not write, with one sentence', async () => {
+  test('rejects an empty etcd data directory or an unusable path with a one-line error', async () => {
     const folder = await scratchDir()
     await mkdir(join(folder, 'etcd/member/wal'), { recursive: true })
     await writeFile(join(folder, 'file'), '')
@@ -131,7 +131,7 @@ describe('a proxy', () => {
     }
   })
 
-  test('reaches members that demand certificates, and serves clients with and without TLS', async () => {
+  test('connects to members that require client certificates, and serves clients with and without TLS', async () => {
     const folder = await scratchDir()
     const authority = new TestAuthority()
     for (const name of ['member', 'proxy']) await mkdir(join(folder, name))

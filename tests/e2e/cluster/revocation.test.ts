@@ -1,4 +1,7 @@
-/** A revoked token does nothing more through a real member that is behind, and a cluster of 1.3.0 gains that by a rolling upgrade. */
+/**
+ * Tests that a revoked token cannot be used through a real member that lags behind, and that a 1.3.0 cluster gains this protection through
+ * a rolling upgrade.
+ */
 import { expect, test } from 'vitest'
 import { hashToken, tokenIdOf } from '../../../src/auth/token-text.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -8,7 +11,7 @@ import { startSeveredCluster } from '../../support/severed-cluster.ts'
 
 const FENCED = /features of release 2.0.0 are enabled/
 
-test('a member that hears nothing of a revocation neither writes nor reads for the token, and serves other tokens', async () => {
+test('a lagging member rejects writes and quorum reads with a revoked token, but serves valid tokens', async () => {
   const { cluster, wire } = await startSeveredCluster()
   const [m1, , m3] = cluster.urls
   const send = (authorization, url, method, body) =>
@@ -38,7 +41,9 @@ test('a member that hears nothing of a revocation neither writes nor reads for t
   expect((await (await asRoot('GET', '/v2/keys/db?quorum=true')).json()).node.value).toBe('before')
 })
 
-test('a cluster of 1.3.0 with TLS and tokens fails no write while it is upgraded', { timeout: 240_000 }, async () => {
+test('no write fails during a rolling upgrade of a 1.3.0 cluster with TLS and tokens', {
+  timeout: 240_000,
+}, async () => {
   const site = await startReleasedCluster()
   const { old, members, restart, run } = site
   await site.healthy()

@@ -1,4 +1,4 @@
-/** A member that was away for longer than the log remembers: it comes back by snapshot, while writes go on. */
+/** Tests that a member that has fallen behind the retained log catches up from a snapshot while writes continue. */
 import { describe, expect, test } from 'vitest'
 import { startCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -13,8 +13,8 @@ const WRITES_AWAY = 2_000
 const WRITES_AFTER = 500
 const DIRECTORY = '/load'
 
-describe('a member that was away while more was written than the log keeps', () => {
-  test('comes back by snapshot under load, ends with an equal digest, and knows the events that it missed', async () => {
+describe('a member that has fallen behind the retained log', () => {
+  test('catches up from a snapshot under load, reaches the same digest, and serves the events that it missed', async () => {
     const cluster = await startCluster({ args: ['--snapshot-count', String(LOG_ENTRIES)] })
     const { client } = cluster
     const [away] = await cluster.followers()

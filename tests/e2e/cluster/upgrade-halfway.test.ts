@@ -1,4 +1,4 @@
-/** Holds and purges work while members and agents of 1.3.0 are still there. */
+/** Tests that holds and purges work while some members and agents still run 1.3.0. */
 import { writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
@@ -17,7 +17,7 @@ async function startHalfway() {
   return { ...site, clients, upgraded: first, leader }
 }
 
-test('a hold outlasts the leader of 1.3.0, and members and agents of 1.3.0 follow the holds of a new one', async () => {
+test('expiring service instances stay held across a restart of the 1.3.0 leader in a mixed-version cluster', async () => {
   const { old, admin, clients, leader, path, run, start, restart } = await startHalfway()
   const services = [1, 2, 3].map((port) => ({ name: 'web', host: '127.0.0.1', port }))
   writeFileSync(path('services.json'), JSON.stringify({ services }))
@@ -46,7 +46,7 @@ test('a hold outlasts the leader of 1.3.0, and members and agents of 1.3.0 follo
   await allList('permanent renewed renewed renewed')
 })
 
-test("a purge through a new member takes a secret out of a 1.3.0 group's versions, on all members", async () => {
+test("a purge through an upgraded member removes a secret from a 1.3.0 rollout group's versions on all members", async () => {
   const { old, admin, clients, upgraded, urlOf, run, start } = await startHalfway()
   const key = '/config/web/password'
   const program = `sh -c 'echo "runs with $POOL $PASSWORD;"; exec sleep 600'`

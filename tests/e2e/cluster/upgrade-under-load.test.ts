@@ -1,4 +1,4 @@
-/** A whole system of release 1.3.0 is upgraded one process at a time, while it serves requests, takes writes and rolls out changes. */
+/** Upgrades a complete 1.3.0 deployment one process at a time, while it serves requests, accepts writes and rolls out changes. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
@@ -61,7 +61,7 @@ function copyLine({ muster }, name, port) {
 }
 
 test.runIf(isInstalled('nginx'))(
-  'no request fails and no write is lost during the upgrade from 1.3.0, nor when the members go back',
+  'no request fails and no write is lost during an upgrade from 1.3.0 or a downgrade back to it',
   { timeout: 480_000 },
   async () => {
     const site = await startReleasedCluster()

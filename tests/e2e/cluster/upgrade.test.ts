@@ -1,4 +1,4 @@
-/** Each way that docs/upgrade.md gives to this release, with real members of the earlier ones. */
+/** Tests each upgrade path in docs/upgrade.md, with real members of the earlier releases. */
 import { expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../../src/client/client.ts'
 import { sets } from '../../support/changes-rig.ts'
@@ -26,7 +26,7 @@ const LEVELS = {
 }
 
 test.for([1, 2, 3].flatMap((level) => ['first', 'last'].map((order) => [level, order] as const)))(
-  'a cluster of 1.3.0 at level %i fails no write during an upgrade with the leader %s',
+  'no write fails when a 1.3.0 cluster at feature level %i is upgraded with the leader %s',
   async ([level, order]) => {
     const args = level === 1 ? ['--allow-downgrade'] : []
     const { cluster, members, again, start, listed } = await planThree({
@@ -60,7 +60,7 @@ test.for([1, 2, 3].flatMap((level) => ['first', 'last'].map((order) => [level, o
   },
 )
 
-test('a member of either release gets a new seat and a snapshot with history from the other', async () => {
+test('a wiped member of either release rejoins a mixed-version cluster and receives a snapshot with history', async () => {
   const args = [REJOIN, '--snapshot-count', '100']
   const { cluster, members, again, start } = await planThree({ program: await releasedProgram('musterd'), args })
   const { client } = cluster
@@ -83,7 +83,7 @@ test('a member of either release gets a new seat and a snapshot with history fro
   await replace(members[0])
 })
 
-test('--allow-downgrade keeps the way back to 1.3.0 open, also after that member is removed', async () => {
+test('--allow-downgrade keeps a downgrade to 1.3.0 possible, even after the member that set it is removed', async () => {
   const { members, again, start, has } = await planThree()
   const holding = again(members[1], { args: ['--allow-downgrade'] })
   await start()
@@ -107,7 +107,7 @@ test('--allow-downgrade keeps the way back to 1.3.0 open, also after that member
 })
 
 test.for(['1.0.0', '1.1.0'])(
-  'members of %s are refused, and this release starts on their data once all have stopped',
+  'a rolling upgrade from %s is refused, but this release starts on the old data once all members have stopped',
   async (version) => {
     const { cluster, members, again, start, put, has } = await planThree({
       program: await releasedProgram('musterd', OLD_RELEASES[version]),

@@ -1,4 +1,4 @@
-/** Consul's key-value API on real members: beside the real Consul, for its clients, and as `docs/consul.md` has it. */
+/** Tests the Consul key-value API on real members: against the real Consul, with Consul clients, and with the recipes in `docs/consul.md`. */
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import Consul from 'consul'
@@ -36,53 +36,56 @@ async function comparable(url, target) {
   }
 }
 
-test.skipIf(!isInstalled('consul'))('random keys get the answers of the real Consul (skipped without it)', async () => {
-  const [theirs, { url: ours, client }] = await Promise.all([startConsul(), startOne()])
-  const compare = async (key) => {
-    const separators = ['/', '-', 'a/'].map((each) => `keys&separator=${each}`)
-    for (const query of ['', 'raw', 'recurse', 'recurse=false&raw&separator=/', 'keys&recurse', ...separators]) {
-      const target = `${encodeURIComponent(key)}?${query}`
-      const [own, real] = await Promise.all([ours, theirs].map((url) => comparable(url, target)))
-      expect(own, target).toEqual(real)
-    }
-  }
-  await compare('')
-  const name = fc.constantFrom(
-    'a',
-    'a',
-    'a',
-    'ab',
-    'a-b',
-    'a0',
-    'a_',
-    'A',
-    'a,b',
-    'a b+',
-    '%2F',
-    '?#;',
-    'é',
-    'ａ',
-    '😀',
-  )
-  const key = fc.array(name, { minLength: 1, maxLength: 3 }).map((names) => names.join('/'))
-  const entries = fc.array(fc.tuple(key, fc.constantFrom('', 'v', '<ü>\n😀'), fc.nat(8)), { minLength: 12 })
-  await fc.assert(
-    fc.asyncProperty(entries, async (all) => {
-      await askConsul(theirs, 'kv/?recurse', { method: 'DELETE' })
-      for (const top of (await client.get('/')).node.nodes ?? []) await client.delete(top.key, { recursive: true })
-      // A tree has no key that is a directory too.
-      for (const [path, body] of all.filter(([one]) => !all.some(([other]) => other.startsWith(`${one}/`)))) {
-        await client.set(`/${path}`, body)
-        await askConsul(theirs, `kv/${encodeURIComponent(path)}`, { method: 'PUT', body })
+test.skipIf(!isInstalled('consul'))(
+  'reads of random keys return the same responses as the real Consul (skipped without it)',
+  async () => {
+    const [theirs, { url: ours, client }] = await Promise.all([startConsul(), startOne()])
+    const compare = async (key) => {
+      const separators = ['/', '-', 'a/'].map((each) => `keys&separator=${each}`)
+      for (const query of ['', 'raw', 'recurse', 'recurse=false&raw&separator=/', 'keys&recurse', ...separators]) {
+        const target = `${encodeURIComponent(key)}?${query}`
+        const [own, real] = await Promise.all([ours, theirs].map((url) => comparable(url, target)))
+        expect(own, target).toEqual(real)
       }
-      const starts = all.slice(0, 5).map(([path, , length]) => [...path].slice(0, length).join(''))
-      for (const start of new Set(['', 'a', 'a/', ...starts])) await compare(start)
-    }),
-    { numRuns: cases(10), endOnFailure: true },
-  )
-})
+    }
+    await compare('')
+    const name = fc.constantFrom(
+      'a',
+      'a',
+      'a',
+      'ab',
+      'a-b',
+      'a0',
+      'a_',
+      'A',
+      'a,b',
+      'a b+',
+      '%2F',
+      '?#;',
+      'é',
+      'ａ',
+      '😀',
+    )
+    const key = fc.array(name, { minLength: 1, maxLength: 3 }).map((names) => names.join('/'))
+    const entries = fc.array(fc.tuple(key, fc.constantFrom('', 'v', '<ü>\n😀'), fc.nat(8)), { minLength: 12 })
+    await fc.assert(
+      fc.asyncProperty(entries, async (all) => {
+        await askConsul(theirs, 'kv/?recurse', { method: 'DELETE' })
+        for (const top of (await client.get('/')).node.nodes ?? []) await client.delete(top.key, { recursive: true })
+        // A tree has no key that is a directory too.
+        for (const [path, body] of all.filter(([one]) => !all.some(([other]) => other.startsWith(`${one}/`)))) {
+          await client.set(`/${path}`, body)
+          await askConsul(theirs, `kv/${encodeURIComponent(path)}`, { method: 'PUT', body })
+        }
+        const starts = all.slice(0, 5).map(([path, , length]) => [...path].slice(0, length).join(''))
+        for (const start of new Set(['', 'a', 'a/', ...starts])) await compare(start)
+      }),
+      { numRuns: cases(10), endOnFailure: true },
+    )
+  },
+)
 
-test('the npm package reads and watches, and is told how to write', async () => {
+test('the consul npm package can read and watch keys, and its writes fail with a hint to use `muster set`', async () => {
   const { url, client } = await startOne()
   const consul = new Consul({ host: '127.0.0.1', port: Number(new URL(url).port) })
   const seen = []
@@ -126,48 +129,53 @@ async function openRecipes() {
   return { ...cluster, start, member, ports, get, root: cluster.connect(), service, grant, traefik }
 }
 
-test.skipIf(!hasClients)("clients and recipes work with TLS and a service's token (skipped without them)", async () => {
-  const { start, run, refusal, read, path, seats, ports, get, root, service, grant, traefik } = await openRecipes()
-  await root.set('/config/application/shared', 'yes')
-  const [{ token }, ca] = [JSON.parse(read('shop.json')), 'muster-cluster/admin/ca.pem']
-  const flags = `-http-addr ${seats[0].url} -ca-file ${ca} -token ${token}`
-  expect(await run(`consul kv get ${flags} config/shop/db/url; consul kv get ${flags} -recurse config`)).toBe(
-    'one\nconfig/shop/db/url:one\n',
-  )
-  expect(await refusal(`consul kv put ${flags} config/shop/a b`)).toMatch(/501.*muster set/)
-  writeFileSync(path('read.py'), PYTHON)
-  const python = start(`/usr/bin/python3 read.py ${seats[0].port} ${token} ${ca}`)
-  const watch = start(`CONSUL_CACERT=${ca} consul watch ${flags} -type keyprefix -prefix config/shop/ cat`)
-  await expect.poll(() => python.stdout).toBe("b'one' None ['config/shop/']\n")
-  await expect.poll(() => watch.stdout).toContain(btoa('one'))
-  await root.set('/config/shop/db/url', 'two')
-  await expect.poll(() => python.stdout).toContain("b'two'")
-  await expect.poll(() => watch.stdout).toContain(btoa('two'))
+test.skipIf(!hasClients)(
+  'Consul clients and the documented recipes work with TLS and a service token (skipped without the clients)',
+  async () => {
+    const { start, run, refusal, read, path, seats, ports, get, root, service, grant, traefik } = await openRecipes()
+    await root.set('/config/application/shared', 'yes')
+    const [{ token }, ca] = [JSON.parse(read('shop.json')), 'muster-cluster/admin/ca.pem']
+    const flags = `-http-addr ${seats[0].url} -ca-file ${ca} -token ${token}`
+    expect(await run(`consul kv get ${flags} config/shop/db/url; consul kv get ${flags} -recurse config`)).toBe(
+      'one\nconfig/shop/db/url:one\n',
+    )
+    expect(await refusal(`consul kv put ${flags} config/shop/a b`)).toMatch(/501.*muster set/)
+    writeFileSync(path('read.py'), PYTHON)
+    const python = start(`/usr/bin/python3 read.py ${seats[0].port} ${token} ${ca}`)
+    const watch = start(`CONSUL_CACERT=${ca} consul watch ${flags} -type keyprefix -prefix config/shop/ cat`)
+    await expect.poll(() => python.stdout).toBe("b'one' None ['config/shop/']\n")
+    await expect.poll(() => watch.stdout).toContain(btoa('one'))
+    await root.set('/config/shop/db/url', 'two')
+    await expect.poll(() => python.stdout).toContain("b'two'")
+    await expect.poll(() => watch.stdout).toContain(btoa('two'))
 
-  // What Spring sends.
-  const context = (name, more = '') => get(`kv/${encodeURIComponent(`config/${name}/`)}?recurse${more}`)
-  const answers = await Promise.all(['application', 'shop,prod', 'shop'].map((name) => context(name)))
-  expect(answers.map(({ status }) => status)).toEqual([404, 404, 200])
-  const shared = context('application', `&wait=55s&index=${answers[0].index}`)
-  await run(grant)
-  expect((await shared).body).toMatchObject([{ Key: 'config/application/shared' }])
+    // What Spring sends.
+    const context = (name, more = '') => get(`kv/${encodeURIComponent(`config/${name}/`)}?recurse${more}`)
+    const answers = await Promise.all(['application', 'shop,prod', 'shop'].map((name) => context(name)))
+    expect(answers.map(({ status }) => status)).toEqual([404, 404, 200])
+    const shared = context('application', `&wait=55s&index=${answers[0].index}`)
+    await run(grant)
+    expect((await shared).body).toMatchObject([{ Key: 'config/application/shared' }])
 
-  await run('mkdir -p www/actuator; echo UP >www/actuator/health; muster role grant shop-spring --read --dir /traefik')
-  start(
-    service.replace(
-      '-- java -jar shop.jar',
-      `--linger 0s -- python3 -m http.server --bind 127.0.0.1 ${ports[8080]} -d www`,
-    ),
-  )
-  start(`${traefik} --providers.providersThrottleDuration=10ms`)
-  await eventually('the instance', async () => (await get('health/service/shop?passing=true')).body.length === 1)
-  const routed = async () => (await fetch(`http://127.0.0.1:${ports[8000]}/actuator/health`)).status
-  await eventually('the route', async () => (await routed()) === 200)
-  await root.set('/traefik/http/routers/shop/rule', 'PathPrefix(`/other`)')
-  await eventually('the new rule', async () => (await routed()) === 404)
-})
+    await run(
+      'mkdir -p www/actuator; echo UP >www/actuator/health; muster role grant shop-spring --read --dir /traefik',
+    )
+    start(
+      service.replace(
+        '-- java -jar shop.jar',
+        `--linger 0s -- python3 -m http.server --bind 127.0.0.1 ${ports[8080]} -d www`,
+      ),
+    )
+    start(`${traefik} --providers.providersThrottleDuration=10ms`)
+    await eventually('the instance', async () => (await get('health/service/shop?passing=true')).body.length === 1)
+    const routed = async () => (await fetch(`http://127.0.0.1:${ports[8000]}/actuator/health`)).status
+    await eventually('the route', async () => (await routed()) === 200)
+    await root.set('/traefik/http/routers/shop/rule', 'PathPrefix(`/other`)')
+    await eventually('the new rule', async () => (await routed()) === 404)
+  },
+)
 
-test('an index holds over a restart, and is answered at once after a restore', async () => {
+test('the Consul index survives a restart, and a blocking query with an old index returns at once after a restore', async () => {
   const { run, startMembers, member, get, root } = await openRecipes()
   const settings = (more) =>
     eventually('an answer', async () => {

@@ -1,4 +1,4 @@
-/** A directory that a small heap cannot hold is refused in a sentence. */
+/** Tests that the CLI rejects a directory that is too large for a small heap with a one-line error. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -9,7 +9,7 @@ import { scratchDir, startChild } from '../../support/scratch.ts'
 
 const SMALL_HEAP = ['--max-old-space-size=125', '--max-heap-size=128']
 
-test('the limits on answers, views and comparisons shrink with the heap', async () => {
+test('with a small heap, ls, apply and run reject an oversized directory with a clear error', async () => {
   const { urls } = await startCluster({ members: 1 })
   const fill = async (directory, count, value) => {
     const perRequest = value.length > 1000 ? 1 : 5000

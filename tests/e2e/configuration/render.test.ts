@@ -1,4 +1,4 @@
-/** `muster render` and `muster env` as processes beside a real member. */
+/** Tests `muster render` and `muster env` as processes against a real member. */
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -51,7 +51,7 @@ function until(file: string, text: string, msMax?: number): Promise<boolean> {
 }
 
 describe('muster render', () => {
-  test("takes confd's command line, makes the files once, and its status tells whether all were made", async () => {
+  test("accepts confd's flags, renders once with -onetime, and exits with 1 if a template fails", async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/name`, 'shop')
     const folder = await confd(prefix, 'name = {{getv "/name"}}\n', 'mode = "0600"')
@@ -78,7 +78,7 @@ describe('muster render', () => {
     expect(await readFile(join(folder, 'out'), 'utf8')).toBe('name = shop\n')
   })
 
-  test('a new file is for its owner only if the keys are read with a login', async () => {
+  test('creates a new file with mode 0600 when the keys are read with credentials', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/password`, 'secret')
     const folder = await confd(prefix, '{{getv "/password"}}')
@@ -87,7 +87,7 @@ describe('muster render', () => {
     expect((await stat(join(folder, 'out'))).mode & 0o777).toBe(0o600)
   })
 
-  test('says what is wrong with the directory, the words and the store, with status 1 or 2', async () => {
+  test('reports a bad config directory, bad arguments or an unreachable store, and exits with 1 or 2', async () => {
     const folder = await scratchDir()
     const broken = muster(['render', '-onetime', '-confdir', folder])
     expect((await broken.exited).code).toBe(1)
@@ -107,7 +107,7 @@ describe('muster render', () => {
     expect(child.stderr).toMatch(/there is no file yet: .*127\.0\.0\.1/)
   })
 
-  test("takes confd's old flags, and settings where confd has them", async () => {
+  test("accepts confd's legacy flags and config file, and warns about settings that have no effect", async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/name`, 'shop')
     const folder = await confd(prefix, '{{getv "/name"}}')
@@ -127,7 +127,7 @@ describe('muster render', () => {
     expect([(await quiet.exited).code, quiet.stderr]).toEqual([0, ''])
   })
 
-  test('waits where there is nothing to do, says so, and ends when it is told to', async () => {
+  test('logs that there are no template resources, keeps running, and exits with 0 on SIGTERM', async () => {
     const folder = await scratchDir()
     await mkdir(join(folder, 'conf.d'))
     const child = muster(['render', '--confdir', folder])
@@ -136,7 +136,7 @@ describe('muster render', () => {
     expect(await child.exited, child.stderr).toEqual({ code: 0, signal: null })
   })
 
-  test('serves its status; a dead store and a lost history leave the file, and it goes on when the store is back', async () => {
+  test('serves its status, keeps the rendered file while the store is down, and resumes when it is back', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const folder = await confd(prefix, '{{range gets "/*"}}{{.Key}}={{.Value}} {{end}}')
@@ -170,7 +170,7 @@ describe('muster render', () => {
     await eventually('health', async () => (await fetch(`http://127.0.0.1:${port}/health`)).status === 200)
   })
 
-  test('starts a command when the files are there, signals it at changes, and ends with its status', async () => {
+  test('starts the command after rendering, signals it on changes, and exits with its exit code', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const folder = await confd(prefix, '{{getv "/n"}}')
@@ -185,7 +185,7 @@ describe('muster render', () => {
     expect(child.stdout).toContain('asked to end')
   })
 
-  test('with -onetime and a command starts that when all files are made, and not when one cannot be', async () => {
+  test('with -onetime, starts the command only if all files were rendered', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const folder = await confd(prefix, '{{getv "/n"}}')
@@ -200,7 +200,7 @@ describe('muster render', () => {
     expect(nobody.stderr).toContain('--reload-signal and --restart need a COMMAND after --')
   })
 
-  test('does not signal a command that has just been started before it can expect it', async () => {
+  test('delays the reload signal so that a newly started command can install its handler', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const folder = await confd(prefix, '{{getv "/n"}}')
@@ -213,7 +213,7 @@ describe('muster render', () => {
     expect(await child.exited).toEqual({ code: 143, signal: null })
   })
 
-  test('reads the directory again at SIGHUP, and ends at SIGTERM with status 0', async () => {
+  test('reloads the config directory on SIGHUP, and exits with 0 on SIGTERM', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const folder = await confd(prefix, '{{getv "/n"}}')
@@ -228,7 +228,7 @@ describe('muster render', () => {
     expect(await child.exited).toEqual({ code: 0, signal: null })
   })
 
-  test('ends at SIGTERM while a check hangs, with -onetime and -interval as when it follows', async () => {
+  test('exits on SIGTERM while check_cmd hangs, with -onetime, -interval and -watch', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const ends = [
@@ -257,7 +257,7 @@ describe('muster render', () => {
     await Promise.all(ends)
   })
 
-  test('looks every so often with -interval', async () => {
+  test('polls for changes with -interval', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const folder = await confd(prefix, '{{getv "/n"}}')
@@ -269,7 +269,7 @@ describe('muster render', () => {
 })
 
 describe('muster env', () => {
-  test('gives a command the keys, and ends with its status', async () => {
+  test('passes the keys to the command as environment variables, and exits with its exit code', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/db/url`, 'db:5432')
     await client.set(`${prefix}/9lives`, 'x y')
@@ -282,7 +282,7 @@ describe('muster env', () => {
     expect(pristine.stdout.trim().split('\n').toSorted()).toEqual(['DB_URL=db:5432', '_9LIVES=x y'])
   })
 
-  test('restarts it at changes, which are taken together, and never at others', async () => {
+  test('batches changes into few restarts, and ignores unchanged values and unrelated keys', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const script = 'echo "n is $N"; exec sleep 600'
@@ -298,7 +298,7 @@ describe('muster env', () => {
     expect(await child.exited).toEqual({ code: 143, signal: null })
   })
 
-  test('signals it instead when told to, and passes signals on', async () => {
+  test('with --signal, signals the command instead of restarting it, and forwards other signals', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const script = 'trap "echo changed" HUP; trap "echo passed on; exit 0" USR2; echo up; while :; do sleep 0.05; done'
@@ -311,7 +311,7 @@ describe('muster env', () => {
     expect(child.stdout).toContain('passed on')
   })
 
-  test('does not signal it right after its start, before it can expect it', async () => {
+  test('delays the signal so that a newly started command can install its handler', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const script = slowStarter('echo $N')
@@ -323,7 +323,7 @@ describe('muster env', () => {
     expect(await child.exited).toEqual({ code: 143, signal: null })
   })
 
-  test('starts nothing if a prefix does not exist, unless that is allowed', async () => {
+  test('does not start the command if a prefix is missing, unless --allow-missing names it', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const once = (...words: string[]) =>
@@ -335,7 +335,7 @@ describe('muster env', () => {
     expect([(await allowed.exited).code, allowed.stdout]).toEqual([0, '1\n'])
   })
 
-  test('waits for usable keys, and keeps them while later ones collide or are deleted', async () => {
+  test('waits for usable keys, and keeps the environment when later keys collide or are deleted', async () => {
     const prefix = freshPrefix()
     const child = muster(['env', '--wait', '1ms', prefix, '--', 'sh', '-c', 'echo "has $A_B"; exec sleep 600'])
     await child.untilOutput(/not started yet: .* does not exist/)
@@ -351,7 +351,7 @@ describe('muster env', () => {
     expect((await child.exited).code).toBe(143)
   })
 
-  test('says what cannot be run, with the status of a shell, and which keys cannot be had', async () => {
+  test('exits with 127 if the command is not found, and with 1 if the store is unreachable', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const missing = muster(['env', '--onetime', prefix, '--', '/no/such/program'])

@@ -1,4 +1,4 @@
-/** What an operator does to a group: accepting a version, purging a secret, and upgrading the agents. */
+/** Tests operator actions on a rollout group: accepting a version, purging a secret, and upgrading the agents. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -8,7 +8,7 @@ import { startRolloutRig } from '../../support/rollout-rig.ts'
 
 const cluster = clusterOfFile({ members: 1 })
 
-test('a sick copy shows in the status and blocks nothing, and an accepted version needs no check', async () => {
+test('an unhealthy instance shows in the status without blocking a rollout, and `rollout accept` skips the trial', async () => {
   const rig = await startRolloutRig(cluster(), 'sick')
   await rig.set('one')
   const check = (name) => ['--check', `cmd:! test -e ${name}.sick`, '--check-interval', '100ms']
@@ -27,7 +27,7 @@ test('a sick copy shows in the status and blocks nothing, and an accepted versio
   await expect.poll(() => copies.map((copy) => rig.runs(copy).split(' ').at(-1))).toEqual(['three', 'three'])
 })
 
-test('an emergency change is accepted though it waits behind a long trial', async () => {
+test('`rollout accept` applies an urgent change that is queued behind a long trial', async () => {
   const rig = await startRolloutRig(cluster(), 'urgent')
   await rig.set('one')
   const copy = await rig.env('a', '--settle', '1h')
@@ -39,7 +39,7 @@ test('an emergency change is accepted though it waits behind a long trial', asyn
   await expect.poll(() => rig.runs(copy)).toMatch(/two$/)
 })
 
-test('a purge takes a secret out of stored versions, or names the group that needs it', async () => {
+test('a purge removes a secret from stored rollout versions, or reports the group that still uses it', async () => {
   const rig = await startRolloutRig(cluster(), 'purged')
   const everything = async () => {
     const tops = ['/_rollouts', '/_rollout_values', '/purged']
@@ -66,7 +66,7 @@ test('a purge takes a secret out of stored versions, or names the group that nee
   expect(await everything()).not.toContain('hunter2')
 })
 
-test('a purge gives a group no value that it has not read itself', async () => {
+test("a purge of a stopped group's old secret does not copy the new secret into its stored versions", async () => {
   const rig = await startRolloutRig(cluster(), 'retired')
   await rig.set('old-secret')
   const copy = await rig.env('a')
@@ -81,7 +81,7 @@ test('a purge gives a group no value that it has not read itself', async () => {
   expect(rig.runs(await rig.env('b'))).toBe('new-secret')
 })
 
-test('beside a copy of 1.3.0, a bad change stops and a good one arrives, and its last good version carries over', async () => {
+test('a group of 1.3.0 and current agents stops bad changes, rolls out good ones, and shares the last good version', async () => {
   const old = await startRolloutRig(cluster(), 'mixed', await releasedProgram('muster'))
   const rig = await startRolloutRig(cluster(), 'mixed')
   await rig.set('one')

@@ -1,4 +1,4 @@
-/** A stopped rollout as production has it: with TLS and a service's token, through the loss of the cluster and its restore. */
+/** Tests a stopped rollout in a production setup, with TLS and a service token, through the loss and restore of the cluster. */
 import { expect, onTestFailed, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { initCluster, stop } from '../../support/init-cluster.ts'
@@ -6,7 +6,9 @@ import { initCluster, stop } from '../../support/init-cluster.ts'
 const PROGRAM = 'echo "runs $VALUE"; [ "$VALUE" != fatal ] || exit 3; exec sleep 600'
 const runs = ({ stdout }) => stdout.match(/(?<=^runs )\S*/gm)?.join(' ')
 
-test('the refusal still holds for old and new copies, and the fix reaches all', { timeout: 180_000 }, async () => {
+test('after a restore, a rejected version stays rejected for old and new instances, and the fix reaches all', {
+  timeout: 180_000,
+}, async () => {
   const { run, start, refusal, startMembers, healthy } = await initCluster(['a'])
   const apply = (value) => `echo 'value: ${value}' >web.yaml; muster apply web.yaml --prefix /config/web --wait`
   const startCopy = async (name) => {

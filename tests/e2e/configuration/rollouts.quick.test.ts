@@ -1,11 +1,11 @@
-/** Rollouts as a user meets them: real copies of `muster render` and `muster env`. */
+/** Tests rollouts from the user's side, with real `muster render` and `muster env` processes. */
 import { expect, test } from 'vitest'
 import { clusterOfFile } from '../../support/cluster.ts'
 import { startRolloutRig } from '../../support/rollout-rig.ts'
 
 const cluster = clusterOfFile({ members: 1 })
 
-test('env: a fatal change stops at the first copy, a newcomer gets the last good one, and the next change reaches all', async () => {
+test('env: a bad change stops at the canary, a new instance gets the last good version, and a fix reaches all', async () => {
   const rig = await startRolloutRig(cluster(), 'first')
   expect(await rig.apply('one', '--wait')).toMatch(/No copy is listening.*exit 0/s)
   const copies = await Promise.all(['a', 'b'].map((name) => rig.env(name)))
@@ -22,7 +22,7 @@ test('env: a fatal change stops at the first copy, a newcomer gets the last good
   await expect.poll(() => copies.map(rig.runs)).toEqual(['one fatal one two', 'one two', 'one two'])
 })
 
-test('revert --wait ends when the old value runs, and fails if that is refused or overwritten', async () => {
+test('revert --group waits until the old value runs, and fails if it is rejected or overwritten', async () => {
   const rig = await startRolloutRig(cluster(), 'undone')
   const revert = ['revert', '/undone', '--group', 'undone']
   await rig.set('fatal')
@@ -44,7 +44,7 @@ test('revert --wait ends when the old value runs, and fails if that is refused o
   expect(overtaken.stderr).toContain('a later change has replaced this one')
 })
 
-test('render --restart without a group puts the last good file back, and ends only if that fails too', async () => {
+test('render --restart without a group restores the last good file after a crash, and exits if that crashes too', async () => {
   const rig = await startRolloutRig(cluster(), 'alone')
   await rig.set('one')
   const copy = await rig.render('a', '', '--restart', '--settle', '1h')

@@ -1,4 +1,4 @@
-/** Rollouts when more goes wrong than the change. */
+/** Tests rollouts under failures other than the bad change itself. */
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -20,7 +20,7 @@ async function begin(group) {
   return rig
 }
 
-test('render: a change that the check refuses stays stopped after a HUP, while instances pass', async () => {
+test('render: a change that check_cmd rejects stays blocked after SIGHUP, while service instance updates still apply', async () => {
   const rig = await begin('checked')
   const copies = await Promise.all(
     ['a', 'b'].map((name) => rig.render(name, 'check_cmd = "! grep wrong {{.src}}"', ...rig.inGroup(name))),
@@ -50,7 +50,7 @@ test('render: a change that the check refuses stays stopped after a HUP, while i
   expect(await files()).toEqual(['two [x] [y]', 'two [x] [y]'])
 })
 
-test('render --restart: the copy runs again, the change is taken back, and its values leave the store', async () => {
+test('render --restart: a bad change is reverted, the canary recovers, and the stored bad values are deleted', async () => {
   const rig = await begin('restarted')
   const copy = await rig.render('a', '', '--restart', ...rig.inGroup('a'), ...FOR_EVER)
   const other = await rig.render('b', '', '--restart', ...rig.inGroup('b'))
@@ -63,7 +63,7 @@ test('render --restart: the copy runs again, the change is taken back, and its v
     .not.toContain('fatal')
 })
 
-test('a copy that leads and is killed in its turn counts as a failure, and a retry goes on without it', async () => {
+test('killing the coordinator during its own update stops the rollout, and a retry continues without it', async () => {
   const rig = await begin('killed')
   const a = await rig.env('a', ...FOR_EVER)
   const b = await rig.env('b')
@@ -78,7 +78,7 @@ test('a copy that leads and is killed in its turn counts as a failure, and a ret
   expect(rig.runs(b)).toBe('one two')
 })
 
-test('a copy that turns unhealthy after its turn still stops the rollout', async () => {
+test('an instance that becomes unhealthy after its update still stops the rollout', async () => {
   const rig = await begin('late')
   const copies = [
     await rig.env('a', '--check', 'cmd:! test -e sick', '--check-interval', '50ms'),
@@ -93,7 +93,7 @@ test('a copy that turns unhealthy after its turn still stops the rollout', async
   await expect.poll(() => copies.map(rig.runs)).toEqual(['one two one', 'one two one', 'one'])
 })
 
-test('a pipeline that waits for one group still hears a refusal in another that was done', async () => {
+test('apply, while waiting for one group, detects a late rejection in another group that had finished', async () => {
   const rig = await begin('twice')
   const sleeping = (path, ...words) => rig.start('env', path, ...words, '--', 'sleep', '600')
   const write = (text) => writeFile(join(rig.folder, 'app.yaml'), text)
@@ -119,7 +119,7 @@ test('a pipeline that waits for one group still hears a refusal in another that 
   await expect.poll(() => rig.runs(copy)).toMatch(/^one fatal one/)
 })
 
-test('a revert ends a trial at once, and the pipeline that waited turns red', async () => {
+test('a revert ends a running trial at once, and the waiting apply exits with 5', async () => {
   const rig = await begin('reverted')
   const copy = await rig.env('a', ...FOR_EVER)
   await rig.until({ updated: 1 })
@@ -132,7 +132,7 @@ test('a revert ends a trial at once, and the pipeline that waited turns red', as
   expect(await rig.apply('one', '--group', 'misspelt')).toMatch(/no copy of misspelt.*exit 5/s)
 })
 
-test('neither a start nor a revert waits for quiet', async () => {
+test('neither startup nor a revert waits for the --wait debounce period', async () => {
   const rig = await begin('hurried')
   const first = await rig.env('a', '--wait', '1h')
   process.kill(first.pid, 'SIGTERM')
@@ -144,7 +144,7 @@ test('neither a start nor a revert waits for quiet', async () => {
   await expect.poll(() => rig.runs(copy)).toBe('two one')
 })
 
-test('a group whose very first version is fatal is not stuck with it', async () => {
+test('a group whose first version crashes the program moves on to the next version', async () => {
   const rig = await startRolloutRig(cluster(), 'unborn')
   await rig.set('fatal')
   expect((await (await rig.env('a')).exited).code).toBe(3)
@@ -154,7 +154,7 @@ test('a group whose very first version is fatal is not stuck with it', async () 
   await rig.until({ phase: 'done', updated: 2 })
 })
 
-test('without the store a copy still goes back, and its cache never holds a version on trial', async () => {
+test('with the store down, an instance still rolls back, and its cache never holds a version under trial', async () => {
   const own = await startCluster({ members: 1 })
   const rig = await startRolloutRig(own, 'away')
   await rig.set('one')
@@ -168,7 +168,7 @@ test('without the store a copy still goes back, and its cache never holds a vers
   await expect.poll(() => rig.runs(copy)).toBe('one two one')
 })
 
-test('the rights in the manual are enough, and a copy that lacks them names them', async () => {
+test('the documented permissions suffice for a rollout, and an instance that lacks them logs which it needs', async () => {
   const rig = await startRolloutRig(await startCluster({ members: 1 }), 'web')
   const asRoot = async (line) => expect(await rig.muster('-u', 'root:secret', ...line.split(' '))).toContain('exit 0')
   await rig.set('one')
@@ -201,23 +201,26 @@ test('the rights in the manual are enough, and a copy that lacks them names them
   expect(rig.runs(copy)).toBe('one two')
 })
 
-test.skipIf(!hasTerminals())('on a terminal, revert shows the newest change of configuration and asks', async () => {
-  const rig = await begin('asked')
-  await rig.set('two')
-  await rig.client.set('/asked/leader', 'a', { ttl: 600 })
-  for (const [answer, status, value] of [
-    ['n', 1, 'two'],
-    ['y', 0, 'one'],
-  ]) {
-    const terminal = new Terminal(`${quoted(NODE, MUSTER)} revert /asked`, { MUSTER_ENDPOINTS: cluster().urls[0] })
-    await terminal.untilShown(/"note".*_value: two -> one.*Make 1 change\? \[y\/N\]/s)
-    terminal.type(`${answer}\n`)
-    expect([await terminal.exited, (await rig.client.get('/asked/_value')).value]).toEqual([status, value])
-  }
-  expect((await rig.client.get('/asked/leader')).value).toBe('a')
-})
+test.skipIf(!hasTerminals())(
+  'on a terminal, revert shows the latest configuration change and prompts for confirmation',
+  async () => {
+    const rig = await begin('asked')
+    await rig.set('two')
+    await rig.client.set('/asked/leader', 'a', { ttl: 600 })
+    for (const [answer, status, value] of [
+      ['n', 1, 'two'],
+      ['y', 0, 'one'],
+    ]) {
+      const terminal = new Terminal(`${quoted(NODE, MUSTER)} revert /asked`, { MUSTER_ENDPOINTS: cluster().urls[0] })
+      await terminal.untilShown(/"note".*_value: two -> one.*Make 1 change\? \[y\/N\]/s)
+      terminal.type(`${answer}\n`)
+      expect([await terminal.exited, (await rig.client.get('/asked/_value')).value]).toEqual([status, value])
+    }
+    expect((await rig.client.get('/asked/leader')).value).toBe('a')
+  },
+)
 
-test('a member and the tool of 1.3.0 work beside documents and groups', async () => {
+test('documents and rollout groups work with a 1.3.0 member and the 1.3.0 CLI', async () => {
   const program = await releasedProgram('musterd')
   const [spec] = await planMembers(['old'], await scratchDir())
   await startChild(NODE, [program, ...memberArgs(spec)]).untilOutput(/^musterd is ready: /m)

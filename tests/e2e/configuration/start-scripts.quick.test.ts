@@ -1,4 +1,4 @@
-/** Signals reach a server behind a start script that does not `exec` it. */
+/** Tests that signals reach a server that is launched by a start script without `exec`. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -47,7 +47,7 @@ async function confdir(folder: string): Promise<readonly string[]> {
   return ['render', '--confdir', '.']
 }
 
-test('env restarts all of it, with the variables of several prefixes', async () => {
+test('env restarts both the start script and its server, with variables merged from several prefixes', async () => {
   await Promise.all([put('/defaults/colour', 'grey'), put('/defaults/size', 'small'), put('/app/colour', 'red')])
   const child = await startBehindScript(() => [
     'env',
@@ -64,7 +64,7 @@ test('env restarts all of it, with the variables of several prefixes', async () 
   expect(child.stdout).toBe('serves red small\nended in order\nserves blue small\n')
 })
 
-test('render reloads the server, and its script lives on', async () => {
+test('render sends the reload signal to the server without killing its start script', async () => {
   const child = await startBehindScript(confdir)
   for (const count of [1, 2]) {
     await put('/r', `${count + 1}`)
@@ -78,9 +78,12 @@ test.for([
   ['render', confdir],
   ['register', () => ['register', 'web', '--host', '127.0.0.1', '--port', '1']],
   ['lock', () => ['lock', 'job']],
-] as const)('%s ends only when the server has', async ([, words]) => {
-  const child = await startBehindScript(words)
-  process.kill(child.pid, 'SIGTERM')
-  const { code } = await child.exited
-  expect([child.stdout.trim().split('\n').at(-1), code]).toEqual(['ended in order', 143])
-})
+] as const)(
+  'on SIGTERM, muster %s exits only after the server behind the start script has exited',
+  async ([, words]) => {
+    const child = await startBehindScript(words)
+    process.kill(child.pid, 'SIGTERM')
+    const { code } = await child.exited
+    expect([child.stdout.trim().split('\n').at(-1), code]).toEqual(['ended in order', 143])
+  },
+)

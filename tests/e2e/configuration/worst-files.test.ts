@@ -1,4 +1,7 @@
-/** The worst files within their limits of bytes, in a heap of 512 MiB: each is read or refused, and the process survives. */
+/**
+ * Tests worst-case input files within the size limits, with a 512 MiB heap. Each file is either parsed or rejected, and the process does
+ * not crash.
+ */
 import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -38,10 +41,13 @@ const COSTLY = [
   ['services', 'most.yaml', () => `tags: &tags [a, b]\nservices:\n${many(10_000, service)}`, 'accepted'],
 ] as const
 
-test.for(sized(USUAL, [...USUAL, ...COSTLY]))('%s: %s', async ([kind, name, text, outcome], { signal }) => {
-  const path = join(await scratchDir(), name)
-  await writeFile(path, text())
-  const words = ['--max-old-space-size=512', join(ROOT, 'tests/support/read-input.ts'), kind, path]
-  const { stdout } = await promisify(execFile)(NODE, words, { signal })
-  expect(stdout.replace(path, '')).toContain(outcome)
-})
+test.for(sized(USUAL, [...USUAL, ...COSTLY]))(
+  'the %s reader parses or rejects the worst-case file %s within a 512 MiB heap',
+  async ([kind, name, text, outcome], { signal }) => {
+    const path = join(await scratchDir(), name)
+    await writeFile(path, text())
+    const words = ['--max-old-space-size=512', join(ROOT, 'tests/support/read-input.ts'), kind, path]
+    const { stdout } = await promisify(execFile)(NODE, words, { signal })
+    expect(stdout.replace(path, '')).toContain(outcome)
+  },
+)

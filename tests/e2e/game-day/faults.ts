@@ -1,4 +1,6 @@
-/** The faults of a game day. Each checks what the operator sees. One that lasts calls `meanwhile` while it does. */
+/**
+ * The faults that a game day injects. Each fault checks what the operator sees. A long-lasting fault calls `meanwhile` while it is active.
+ */
 
 import { X509Certificate } from 'node:crypto'
 import { expect } from 'vitest'

@@ -1,4 +1,6 @@
-/** The applications of a game day: three instances with sidecars, `render`, two DNS agents and Traefik, under steady requests. */
+/**
+ * The applications in a game day: three service instances with sidecars, `render`, two DNS agents and Traefik, under a steady request load.
+ */
 import { Resolver } from 'node:dns/promises'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'

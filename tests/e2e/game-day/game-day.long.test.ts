@@ -1,4 +1,4 @@
-/** The faults in random order, and in pairs. `GAME_DAY_PAIRS` says how many pairs. */
+/** Injects the game-day faults in random order and in pairs. `GAME_DAY_PAIRS` sets the number of pairs. */
 
 import process from 'node:process'
 import fc from 'fast-check'
@@ -26,7 +26,7 @@ test.for([
   ['from muster init', InitSite, BY_INIT],
   ['set up by hand', Site, BY_HAND],
 ])(
-  `a game day on a cluster %s, in random order and in pairs (TEST_SEED=${SEED})`,
+  `a cluster %s keeps serving through faults in random order and in pairs (TEST_SEED=${SEED})`,
   { timeout: 7_200_000 },
   ([, Kind, own]) => {
     const lasting = Object.keys({ ...own, ...CONDITIONS })
@@ -38,7 +38,11 @@ test.for([
   },
 )
 
-test.for(['members', 'agents'])('an upgrade from 1.3.0 in which the %s go first', { timeout: 900_000 }, (first) => {
-  const [members, agents] = Object.keys(UPGRADES).map((name) => [name])
-  return play(new OldSite(), first === 'members' ? [members, agents] : [agents, members])
-})
+test.for(['members', 'agents'])(
+  'services keep working during an upgrade from 1.3.0 in which the %s are upgraded first',
+  { timeout: 900_000 },
+  (first) => {
+    const [members, agents] = Object.keys(UPGRADES).map((name) => [name])
+    return play(new OldSite(), first === 'members' ? [members, agents] : [agents, members])
+  },
+)

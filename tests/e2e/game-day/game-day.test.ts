@@ -1,4 +1,6 @@
-/** Each fault once. No request fails, changes go on arriving, and the operator is told. */
+/**
+ * Injects each game-day fault once, and checks that no request fails, changes keep propagating, and the fault is reported to the operator.
+ */
 
 import process from 'node:process'
 import { test } from 'vitest'

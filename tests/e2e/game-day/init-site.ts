@@ -1,4 +1,4 @@
-/** A site whose members and credentials come from `muster init`, with a token for each kind of agent. */
+/** A game-day deployment whose members and credentials come from `muster init`, with a token for each kind of agent. */
 
 import { X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'

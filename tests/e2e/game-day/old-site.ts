@@ -1,4 +1,4 @@
-/** The machines of a game day on release 1.3.0, and their upgrade one process at a time. */
+/** A game-day deployment on release 1.3.0, and the steps that upgrade it one process at a time. */
 import { MUSTER, MUSTERD } from '../../support/commands.ts'
 import { releasedProgram } from '../../support/release.ts'
 import { Site } from './site.ts'

@@ -1,7 +1,9 @@
 /**
- * The machines of a game day: members with TLS and logins, their disks, two name servers, and the sidecars' own way to the members.
+ * The deployment for a game day: members with TLS and authentication, their disks, two name servers, and a separate network path from the
+ * sidecars to the members.
  *
- * Each process gets its own /etc/resolv.conf. For sidecars the members' names lead to relays, which can be cut without touching anybody else.
+ * Each process gets its own /etc/resolv.conf. For sidecars, the members' names resolve to relays, which can be cut without affecting other
+ * clients.
  */
 import { randomInt } from 'node:crypto'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,7 @@
-/** The client against real servers that die, fall silent and lose connections: nothing acknowledged is missed, nothing is seen twice. */
+/**
+ * Tests the client against real servers that crash, stop responding and drop connections. No acknowledged write is missed, and no event is
+ * delivered twice.
+ */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../../src/client/client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
@@ -122,8 +125,8 @@ async function compare(writer: Writer, watcher: Watcher, reader: MusterClient, p
   expect([watcher.disorder, watcher.resyncs]).toEqual([[], []])
 }
 
-describe('three members', () => {
-  test('of which the leader is killed, twice: watches and views go on, and no write is missed', async () => {
+describe('client failover with three members', () => {
+  test('watches and views continue and miss no write when the leader is killed twice', async () => {
     const cluster = await startCluster()
     const client = clientOf(cluster.urls)
     const { index } = await clientOf(cluster.urls).set('/load/begin', 'x')
@@ -141,7 +144,7 @@ describe('three members', () => {
     await compare(writer, watcher, client, '/load')
   })
 
-  test('of which one falls silent without closing anything: watches and calls go elsewhere', async () => {
+  test('watches and requests fail over when a member stops responding but keeps its connections open', async () => {
     const cluster = await startCluster()
     const proxies: TcpProxy[] = []
     for (const { spec } of cluster.members) {
@@ -163,31 +166,34 @@ describe('three members', () => {
 })
 
 // Skipped where no etcd 3.4 is installed.
-test.skipIf(!isEtcdInstalled())('etcd, whose connections break time and again: no write is missed', async () => {
-  const etcd = await startEtcd()
-  onTestFinished(() => etcd.end())
-  const proxy = await new TcpProxy(() => etcd.port).listen()
-  onTestFinished(() => proxy.close())
-  const direct = clientOf([`http://127.0.0.1:${etcd.port}`])
-  const { index } = await direct.set('/load/begin', 'x')
-  const watcher = new Watcher(clientOf([proxy.url]), '/load', index)
-  let written = index
-  // etcd keeps a thousand events: who writes waits for who watches, however slow the machine is.
-  const writer = new Writer(direct, '/load', async () => {
-    written += 1
-    if (written - watcher.index > BEHIND_MAX) {
-      await eventually('the watcher to come after', () => written - watcher.index <= BEHIND_MAX)
+test.skipIf(!isEtcdInstalled())(
+  'a watch on a real etcd misses no write when its connection is cut repeatedly',
+  async () => {
+    const etcd = await startEtcd()
+    onTestFinished(() => etcd.end())
+    const proxy = await new TcpProxy(() => etcd.port).listen()
+    onTestFinished(() => proxy.close())
+    const direct = clientOf([`http://127.0.0.1:${etcd.port}`])
+    const { index } = await direct.set('/load/begin', 'x')
+    const watcher = new Watcher(clientOf([proxy.url]), '/load', index)
+    let written = index
+    // etcd keeps a thousand events: who writes waits for who watches, however slow the machine is.
+    const writer = new Writer(direct, '/load', async () => {
+      written += 1
+      if (written - watcher.index > BEHIND_MAX) {
+        await eventually('the watcher to come after', () => written - watcher.index <= BEHIND_MAX)
+      }
+    })
+    for (let cuts = 0; cuts < 20; cuts += 1) {
+      const { size } = writer.acknowledged
+      await expect.poll(() => writer.acknowledged.size, { timeout: 30_000 }).toBeGreaterThan(size + 20)
+      proxy.cut()
     }
-  })
-  for (let cuts = 0; cuts < 20; cuts += 1) {
-    const { size } = writer.acknowledged
-    await expect.poll(() => writer.acknowledged.size, { timeout: 30_000 }).toBeGreaterThan(size + 20)
-    proxy.cut()
-  }
-  await compare(writer, watcher, direct, '/load')
-})
+    await compare(writer, watcher, direct, '/load')
+  },
+)
 
-test('a view that waits at a member which is cut off from the others goes on elsewhere', async () => {
+test('follow() fails over when its member is partitioned from the rest of the cluster', async () => {
   const { cluster, wire } = await startSeveredCluster()
   const [m1 = '', m2 = '', m3 = ''] = cluster.urls
   const failovers: string[] = []

@@ -1,4 +1,7 @@
-/** The fencing token over many rounds: LOCK_ROUNDS of them, 10,000 by default; TEST_SEED draws the same faults again. */
+/**
+ * Tests the fencing token over many rounds. LOCK_ROUNDS sets the number of rounds (2,000 by default), and TEST_SEED reproduces the same
+ * faults.
+ */
 import { expect, test } from 'vitest'
 import { runLockRounds } from '../../support/lock-rounds.ts'
 

@@ -1,4 +1,4 @@
-/** Tokens grow from holder to holder whatever breaks, and leaders do not overlap unless a process is paused. */
+/** Tests that fencing tokens increase from holder to holder under any fault, and that leaders do not overlap unless a process is paused. */
 
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../../src/entry/client.ts'
@@ -22,7 +22,7 @@ test(`the fencing token strictly increases across holders in ${ROUNDS} contended
   expect(ledger.rounds).toBeGreaterThanOrEqual(ROUNDS)
 })
 
-describe('elected callbacks', () => {
+describe('leader election callbacks', () => {
   async function startElection(): Promise<FenceRig> {
     // A wide margin: a busy machine that does not run a process for a second has paused it.
     const rig = await startFenceRig({ mode: 'election', processes: 3, contenders: 1, resources: 1, ttl: 5 })
@@ -30,7 +30,7 @@ describe('elected callbacks', () => {
     return rig
   }
 
-  test('never overlap while no process is paused, whatever else fails', async () => {
+  test("two leaders' callbacks never overlap under partitions and crashes, as long as no process is paused", async () => {
     const rig = await startElection()
     const { ledger } = rig
     const faultsDone = (): number => [...rig.done.values()].reduce((sum, count) => sum + count, 0)
@@ -68,7 +68,7 @@ describe('elected callbacks', () => {
     return eventually('another leader', () => ledger.inside(ELECTION).find((other) => other > fence))
   }
 
-  test('of a leader that is cut off has ended before another begins', async () => {
+  test("a partitioned leader's callback ends before the next leader's begins", async () => {
     const rig = await startElection()
     const { ledger } = rig
     const cut = await takeLeader(
@@ -86,7 +86,7 @@ describe('elected callbacks', () => {
     expect(ledger.wrongs).toEqual([])
   })
 
-  test('overlap with a paused process, and the token tells them apart', async () => {
+  test('a paused leader overlaps with its successor, and its stale fencing token is rejected', async () => {
     const rig = await startElection()
     const { ledger } = rig
     const stopped = await takeLeader(

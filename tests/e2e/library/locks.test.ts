@@ -1,4 +1,7 @@
-/** The locks of etcd 0.4 on three members: whoever asks where, one holds it, and it goes on when its holder or the leader dies. */
+/**
+ * Tests etcd 0.4 locks on three members. A lock has one holder whichever member is contacted, and passes to the next waiter when its holder
+ * or the leader dies.
+ */
 import { expect, test } from 'vitest'
 import { startCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -10,7 +13,7 @@ async function ask(url: string, method: string, parameters: string, signal?: Abo
   return `${response.status} ${await response.text()}`
 }
 
-test('a lock has one holder, through every member and through the loss of the leader', async () => {
+test('an etcd 0.4 lock has one holder across all members, even when the leader is killed', async () => {
   const cluster = await startCluster({ args: ['--legacy-endpoints'] })
   const leader = await cluster.leader()
   const [one, two] = await cluster.followers()
@@ -42,7 +45,7 @@ test('a lock has one holder, through every member and through the loss of the le
   expect(await ask(one.url, 'GET', 'field=value')).toBe('200 d')
 })
 
-test('members tell how much goes between them', async () => {
+test('members report peer traffic in /v2/stats/self and /metrics', async () => {
   const cluster = await startCluster()
   const leader = await cluster.leader()
   const [follower] = await cluster.followers()

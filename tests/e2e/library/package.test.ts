@@ -1,4 +1,4 @@
-/** The package, as npm packs it, is what programs import: the server, the client, and their types. */
+/** Tests that programs can import the server, the client and their types from the package that npm packs. */
 import { cp, mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -55,7 +55,7 @@ async function run(cwd: string, command: string, ...args: readonly string[]): Pr
   return child.stdout
 }
 
-test('a program starts a server, uses it and ends by itself when it has stopped it', async () => {
+test('a program starts an embedded server, uses it, and exits by itself after stopping it', async () => {
   await writeFile(
     join(project, 'serve.js'),
     `import { startServer } from 'musterd'
@@ -72,7 +72,7 @@ test('a program starts a server, uses it and ends by itself when it has stopped 
   expect(await run(project, NODE, 'serve.js')).toBe('by true\n')
 })
 
-test('a program of CommonJS may require both', async () => {
+test('a CommonJS program can require both the server and the client', async () => {
   await writeFile(
     join(project, 'serve.cjs'),
     `const { startServer } = require('musterd')
@@ -82,7 +82,7 @@ test('a program of CommonJS may require both', async () => {
   expect(await run(project, NODE, 'serve.cjs')).toBe('function function musterd\n')
 })
 
-test('the client loads nothing of the server, and of packages only undici and p-map', async () => {
+test('importing the client loads no server code, and no dependencies other than undici and p-map', async () => {
   await writeFile(
     join(project, 'light.js'),
     `import { registerHooks } from 'node:module'
@@ -126,7 +126,7 @@ test('the client loads nothing of the server, and of packages only undici and p-
   expect(folders.filter((name) => !allowed.includes(name))).toEqual([])
 })
 
-test('types come along: a right program compiles, a wrong one does not', async () => {
+test('the package ships its types: a valid program compiles and an ill-typed one does not', async () => {
   const options = [
     '--strict',
     '--noEmit',

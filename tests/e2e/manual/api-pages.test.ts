@@ -1,6 +1,6 @@
 /**
- * docs/api-v2.md and docs/api-muster.md are true: each curl line gets the answer that the page shows, and that answer is what
- * docs/openapi.yaml describes. `UPDATE_SCRIPTS=1` writes the answers that differ into the pages.
+ * Verifies docs/api-v2.md and docs/api-muster.md: each curl command returns the response that the page shows, and that response matches
+ * docs/openapi.yaml. With `UPDATE_SCRIPTS=1`, responses that differ are written into the pages.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -48,27 +48,30 @@ test.each([
     leftOut: ['DELETE /v2/admin/machines/{name}'],
   },
   { name: 'api-muster.md', paths: /^\/muster\//, leftOut: [] },
-])('$name: every operation has a curl line, which gets the answer on the page', async ({ name, paths, leftOut }) => {
-  const file = join(ROOT, 'docs', name)
-  let page = readFileSync(file, 'utf8')
-  const server = await member({ legacyEndpoints: true })
-  const reader = new PageReader(server.peerUrls[0] ?? '')
-  let at = 0
-  for (const example of examplesOf(page)) {
-    const [{ url }] = example.commands.includes('/muster/v1/leader') ? await pair() : [server]
-    const answer = await reader.run(example, url)
-    at = page.indexOf(example.source, at) + 1
-    if (process.env['UPDATE_SCRIPTS'] === '1' && comparable(answer) !== comparable(example.shown)) {
-      page = page.slice(0, at - 1) + example.showing(answer) + page.slice(at - 1 + example.source.length)
-      writeFileSync(file, page)
-    } else expect.soft(comparable(answer), example.commands).toBe(comparable(example.shown))
-  }
-  expect(reader.exchanges, 'a curl line was not run').toHaveLength(page.match(/(^|`)curl /gm)?.length ?? 0)
-  expect(reader.exchanges.flatMap(faultsOf)).toEqual([])
-  expect(notShown(reader.exchanges, (path) => paths.test(path))).toEqual(leftOut)
-})
+])(
+  '$name has a curl example for every operation, and each returns the documented response',
+  async ({ name, paths, leftOut }) => {
+    const file = join(ROOT, 'docs', name)
+    let page = readFileSync(file, 'utf8')
+    const server = await member({ legacyEndpoints: true })
+    const reader = new PageReader(server.peerUrls[0] ?? '')
+    let at = 0
+    for (const example of examplesOf(page)) {
+      const [{ url }] = example.commands.includes('/muster/v1/leader') ? await pair() : [server]
+      const answer = await reader.run(example, url)
+      at = page.indexOf(example.source, at) + 1
+      if (process.env['UPDATE_SCRIPTS'] === '1' && comparable(answer) !== comparable(example.shown)) {
+        page = page.slice(0, at - 1) + example.showing(answer) + page.slice(at - 1 + example.source.length)
+        writeFileSync(file, page)
+      } else expect.soft(comparable(answer), example.commands).toBe(comparable(example.shown))
+    }
+    expect(reader.exchanges, 'a curl line was not run').toHaveLength(page.match(/(^|`)curl /gm)?.length ?? 0)
+    expect(reader.exchanges.flatMap(faultsOf)).toEqual([])
+    expect(notShown(reader.exchanges, (path) => paths.test(path))).toEqual(leftOut)
+  },
+)
 
-test("openapi.yaml describes what the pages do not show: Consul's routes, a follower, and refusals", async () => {
+test('responses from Consul routes, from a follower and for errors match openapi.yaml', async () => {
   const [leader, follower] = await pair()
   const client = leader.client()
   await using registered = await client.register({ name: 'web', port: 80, host: '127.0.0.1', tags: ['blue'] })

@@ -1,4 +1,4 @@
-/** docs/backup.md is true: its commands run, in order, and both accidents end well. */
+/** Verifies docs/backup.md: its commands run in order, and both recovery scenarios succeed. */
 
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { eventually } from '../../support/eventually.ts'
 import { commandBlocks, Places } from '../../support/page-blocks.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
 
-test('save, every hour, a directory that was deleted, and a cluster that is lost with all its data', async () => {
+test('the commands in backup.md save snapshots and recover a deleted directory and a lost cluster', async () => {
   const blocks = commandBlocks('docs/backup.md')
   const [save, hourly = '', piped = '', deleted = '', restore = '', begin = '', prove = '', ...more] = blocks.map(
     ({ commands }) => commands,

@@ -1,4 +1,4 @@
-/** The steps that the changelog gives to users of 1.2.0 work on real members of that release. */
+/** Tests the changelog's instructions for users of 1.2.0 on real members of that release. */
 import { expect, test } from 'vitest'
 import { initCluster, released, seatOf, stop } from '../../support/init-cluster.ts'
 import { commandBlocks } from '../../support/page-blocks.ts'
@@ -18,7 +18,7 @@ async function runAlone({ old, start }, name) {
   await stop(member)
 }
 
-test('a split cluster is found and merged, and no key of any part is lost', async () => {
+test("the changelog's steps detect and merge a split 1.2.0 cluster without losing any key", async () => {
   expect(BLOCKS, 'run the new block here').toHaveLength(6)
   const { old, seats, members, run, refusal, restart, healthy, connect, urlOf } = await startReleasedCluster(
     NAMES,
@@ -60,7 +60,7 @@ test('a split cluster is found and merged, and no key of any part is lost', asyn
   expect(await read('/config/billing/pool')).toBe('2')
 })
 
-test('an exposed token is replaced, and its agent goes on renewing', async () => {
+test("the changelog's steps replace a leaked token while its agent keeps renewing", async () => {
   const { old, admin, run, start, connect } = await startReleasedCluster(['a'], undefined, OLD_RELEASES['1.2.0'])
   await run(`${old.muster} service add shop --out shop.json; cp shop.json exposed.json`)
   const agent = start(`${old.muster} --connection shop.json register shop --id one --host 127.0.0.1 --port 1 --ttl 6`)
@@ -71,7 +71,7 @@ test('an exposed token is replaced, and its agent goes on renewing', async () =>
   await expect.poll(async () => (await admin.get('/services/shop/one')).node.modifiedIndex).toBeGreaterThan(index)
 })
 
-test('a cluster of 1.2.0 keeps its edited options and its guests, and says that it is open', async () => {
+test('rerunning init on a 1.2.0 cluster keeps edited options, and status warns that guests have full access', async () => {
   const { run, read, refusal, startMembers } = await initCluster(['a'], await released('muster', OLD_RELEASES['1.2.0']))
   const file = 'muster-cluster/a/musterd.yaml'
   await run(`sed -i 's/hold-mass-expiry: true/hold-mass-expiry: false # ours/; $a max-watchers: 77' ${file}`)

@@ -1,4 +1,4 @@
-/** The examples of docs/client.md and docs/embedded.md compile, and run in order against a fresh server. */
+/** Tests that the examples in docs/client.md and docs/embedded.md compile, and run in order against a fresh server. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,11 +1,11 @@
-/** docs/concepts.md is true: both ways to keep staging apart from production separate what the page says. */
+/** Verifies docs/concepts.md: both ways of separating staging from production give the isolation that the page describes. */
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { initCluster, seatOf } from '../../support/init-cluster.ts'
 import { commandBlocks } from '../../support/page-blocks.ts'
 
-test('staging gets neither the settings nor the traffic of production', async () => {
+test("both setups in concepts.md isolate staging from production's settings and traffic", async () => {
   const blocks = commandBlocks('docs/concepts.md').map(({ commands }) => commands)
   expect(blocks, 'run the new block here').toHaveLength(3)
   const [init, set, shared] = blocks

@@ -1,4 +1,4 @@
-/** Every recipe of `docs/connect.md`, with the real program. */
+/** Runs every recipe in `docs/connect.md` with the real third-party program. */
 import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -79,47 +79,50 @@ auth-zone:
 END
 unbound -d -c unbound.conf`
 
-test.skipIf(!hasAll)('every recipe works (skipped without its programs)', async () => {
-  const { url, recipes, begin, map, run } = await openRecipes()
-  expect(recipes, 'run the new block here').toHaveLength(7)
-  await using client = new MusterClient({ endpoints: [url] })
-  await eventually('the instance', async () => (await client.get('/services/web')).node.nodes?.length === 1)
-  const prometheus = await begin('prometheus')
-  const statusAt = (port: number): Promise<number> => fetch(`http://127.0.0.1:${port}/`).then(({ status }) => status)
+test.skipIf(!hasAll)(
+  'every proxy, DNS and Prometheus recipe in connect.md works (skipped without those programs)',
+  async () => {
+    const { url, recipes, begin, map, run } = await openRecipes()
+    expect(recipes, 'run the new block here').toHaveLength(7)
+    await using client = new MusterClient({ endpoints: [url] })
+    await eventually('the instance', async () => (await client.get('/services/web')).node.nodes?.length === 1)
+    const prometheus = await begin('prometheus')
+    const statusAt = (port: number): Promise<number> => fetch(`http://127.0.0.1:${port}/`).then(({ status }) => status)
 
-  const proxies = []
-  for (const program of PROXIES) proxies.push({ program, ...(await begin(program)) })
-  for (const { program, port } of proxies) await eventually(program, async () => (await statusAt(port)) === 200)
+    const proxies = []
+    for (const program of PROXIES) proxies.push({ program, ...(await begin(program)) })
+    for (const { program, port } of proxies) await eventually(program, async () => (await statusAt(port)) === 200)
 
-  await client.set('/services/db.eu/one', 'localhost:5432')
-  await client.set('/services/private/one', '10.0.0.7:80')
-  for (const program of ['coredns', 'dnsmasq', 'unbound']) {
-    const { port, child } = await begin(program, program === 'unbound' ? UNBOUND : undefined)
-    const resolver = resolverAt(port)
-    expect(await eventually(program, () => resolver.resolve4('web.service.muster'))).toEqual(['127.0.0.1'])
-    expect(await resolver.resolveNs('muster'), program).toEqual(['ns.dns.muster'])
-    expect(await resolver.resolve4('private.service.muster'), program).toEqual(['10.0.0.7'])
-    // The address first: a resolver that was told of an alias would follow it for the port too.
-    expect(await resolver.resolve4('db.eu.service.muster'), program).toEqual(['127.0.0.1'])
-    for (const name of ['db.eu.service.muster', '_db._tcp.eu.service.muster']) {
-      expect(await resolver.resolveSrv(name), program).toMatchObject([{ name: 'localhost', port: 5432 }])
+    await client.set('/services/db.eu/one', 'localhost:5432')
+    await client.set('/services/private/one', '10.0.0.7:80')
+    for (const program of ['coredns', 'dnsmasq', 'unbound']) {
+      const { port, child } = await begin(program, program === 'unbound' ? UNBOUND : undefined)
+      const resolver = resolverAt(port)
+      expect(await eventually(program, () => resolver.resolve4('web.service.muster'))).toEqual(['127.0.0.1'])
+      expect(await resolver.resolveNs('muster'), program).toEqual(['ns.dns.muster'])
+      expect(await resolver.resolve4('private.service.muster'), program).toEqual(['10.0.0.7'])
+      // The address first: a resolver that was told of an alias would follow it for the port too.
+      expect(await resolver.resolve4('db.eu.service.muster'), program).toEqual(['127.0.0.1'])
+      for (const name of ['db.eu.service.muster', '_db._tcp.eu.service.muster']) {
+        expect(await resolver.resolveSrv(name), program).toMatchObject([{ name: 'localhost', port: 5432 }])
+      }
+      await child.end()
     }
-    await child.end()
-  }
 
-  const labels = await eventually('a target', async () => {
-    const { data } = await (await fetch(`http://127.0.0.1:${prometheus.port}/api/v1/targets`)).json()
-    return data.activeTargets.find((target: { labels: { job: string } }) => target.labels.job === 'web')?.labels
-  })
-  expect(labels).toEqual({ job: 'web', team: 'shop', instance: map('127.0.0.1:8080') })
+    const labels = await eventually('a target', async () => {
+      const { data } = await (await fetch(`http://127.0.0.1:${prometheus.port}/api/v1/targets`)).json()
+      return data.activeTargets.find((target: { labels: { job: string } }) => target.labels.job === 'web')?.labels
+    })
+    expect(labels).toEqual({ job: 'web', team: 'shop', instance: map('127.0.0.1:8080') })
 
-  expect(await run('muster drain web')).toMatch(/: draining\n$/)
-  for (const { program, port } of proxies)
-    await eventually(`${program} to follow`, async () => (await statusAt(port)) !== 200)
-})
+    expect(await run('muster drain web')).toMatch(/: draining\n$/)
+    for (const { program, port } of proxies)
+      await eventually(`${program} to follow`, async () => (await statusAt(port)) !== 200)
+  },
+)
 
 test.skipIf(!['haproxy', 'python3'].every(isInstalled))(
-  'HAProxy takes all of many instances, and drops none (skipped without it)',
+  'the HAProxy recipe discovers all of 90 instances and drops none (skipped without HAProxy)',
   async () => {
     const { url, begin, map } = await openRecipes()
     await using client = new MusterClient({ endpoints: [url] })

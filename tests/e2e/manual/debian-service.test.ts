@@ -1,4 +1,6 @@
-/** The last commands of `docs/migration.md` move Debian's etcd to the service `musterd`, with its data and its name. */
+/**
+ * Tests that the last commands in `docs/migration.md` migrate Debian's etcd to the `musterd` service, keeping its data and its member name.
+ */
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { expect, test } from 'vitest'
@@ -8,7 +10,7 @@ import { eventually } from '../../support/eventually.ts'
 import { commandBlocks } from '../../support/page-blocks.ts'
 
 test.skipIf(!isEtcdInstalled() || !existsSync(ETCD_UNIT))(
-  "the service musterd takes over from Debian's etcd (skipped where that is not installed)",
+  "the musterd service takes over the data and name of Debian's etcd (skipped where that is not installed)",
   async () => {
     const recipe = commandBlocks('docs/migration.md').at(-1)
     const { url, run, log } = await startEtcdMachine()

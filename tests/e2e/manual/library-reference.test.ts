@@ -1,8 +1,9 @@
 /**
- * The pages of the two libraries name every export, and every method, option and field that can be reached from one.
+ * Tests that the reference pages of the two libraries mention every export, and every method, option and field that is reachable from an
+ * export.
  *
- * The compiler says what those are. A member of an exported type has to stand in a section that names this type: `ttl` in one place
- * does not document it in all others.
+ * The compiler provides that list. A member of an exported type must appear in a section that names the type: mentioning `ttl` for one type
+ * does not document it for the others.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -95,7 +96,7 @@ test.each([
     sources: /\/src\/entry\/(?!client)/,
     samples: ['ServerOptions.peerPort', 'EmbeddedServer.finished', 'TestClock.advance'],
   },
-])('$page names all that $entry makes public', ({ page, entry, sources, samples }) => {
+])('$page documents the whole public API of $entry', ({ page, entry, sources, samples }) => {
   const { exports, members } = surfaceOf(entry, sources)
   expect([...members.keys()]).toEqual(expect.arrayContaining(samples))
   const sections = sectionsOf(page)
@@ -105,7 +106,7 @@ test.each([
   expect(missing.map(([name]) => name)).toEqual([])
 })
 
-test('docs/client-reference.md gives each name of ErrorCode its number', () => {
+test('docs/client-reference.md lists every ErrorCode name with its number', () => {
   const rows = readFileSync(join(ROOT, 'docs/client-reference.md'), 'utf8').matchAll(/^\| ([\d, ]+) \| (`.*`) \|$/gm)
   const pairs = [...rows].flatMap(([, numbers = '', names = '']) =>
     (names.match(/\w+/g) ?? []).map((name, at) => [name, Number(numbers.split(', ')[at])]),

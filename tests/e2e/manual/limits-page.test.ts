@@ -1,4 +1,4 @@
-/** docs/limits.md is true: its commands run, in order, and the answer is the one that it shows. */
+/** Verifies docs/limits.md: its commands run in order and return the response that the page shows. */
 import { expect, test } from 'vitest'
 import { NODE } from '../../support/child.ts'
 import { MUSTERD } from '../../support/commands.ts'
@@ -6,7 +6,7 @@ import { memberArgs, planMembers } from '../../support/member-process.ts'
 import { commandBlocks, Places } from '../../support/page-blocks.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
 
-test('limits.md: a long value is refused as the page shows', async () => {
+test('limits.md: an oversized value is rejected with the documented error', async () => {
   const blocks = commandBlocks('docs/limits.md')
   expect(blocks).toHaveLength(2)
   const [begin, write] = blocks

@@ -1,4 +1,7 @@
-/** docs/members.md is true: a member is added, gets its vote and is removed; and one of three goes on alone when the others are lost. */
+/**
+ * Verifies docs/members.md: a member is added, promoted to voter and removed, and one of three members continues alone after the others are
+ * lost.
+ */
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { startMachines } from '../../support/muster-machines.ts'
@@ -6,7 +9,7 @@ import { commandBlocks } from '../../support/page-blocks.ts'
 
 const ID = /\b8211f1d0f64f3269\b/
 
-test('the commands of the page, in order', async () => {
+test('the commands in members.md add, promote and remove a member, and recover from quorum loss', async () => {
   const blocks = commandBlocks('docs/members.md').map(({ commands }) => commands)
   // pages.test.ts runs the last, with a discovery token.
   expect(blocks, 'run the new block here').toHaveLength(6)

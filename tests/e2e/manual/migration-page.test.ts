@@ -1,6 +1,6 @@
 /**
- * `docs/migration.md` is true: its commands, run in order, move three real etcds to muster, back, and to muster again. No write that was
- * acknowledged on the way there is lost.
+ * Verifies `docs/migration.md`: its commands, run in order, migrate three real etcd members to muster, back to etcd, and to muster again.
+ * No write that was acknowledged during the migration to muster is lost.
  */
 import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
@@ -35,7 +35,7 @@ async function expectAll({ url }: Machine, acknowledged: ReadonlyMap<string, num
 }
 
 test.skipIf(!isEtcdInstalled() || !existsSync(ETCD_UNIT))(
-  "three etcds become musters, etcds and musters again (skipped where Debian's etcd is not installed)",
+  "migration.md moves three etcd members to muster, back, and to muster again (skipped without Debian's etcd)",
   async () => {
     // debian-service.test.ts runs the last.
     expect(BLOCKS, 'run the new block here').toHaveLength(11)

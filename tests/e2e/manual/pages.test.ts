@@ -1,8 +1,8 @@
 /**
- * The pages in docs/ are true: their `sh` blocks run, in order, and come to what the page says.
+ * Verifies the pages in docs/: their `sh` blocks run in order and produce the documented results.
  *
- * Addresses become free ports of this machine. What stays is started as it stands, with flags that keep it off the fixed ports.
- * The README has a test of its own.
+ * Addresses are replaced with free local ports. Long-running commands are started as written, with extra flags that keep them off the fixed
+ * ports. The README has its own test.
  */
 
 import { readdir, readFile } from 'node:fs/promises'
@@ -72,7 +72,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'users.md': 'tests/e2e/manual/users-page.test.ts',
 }
 
-test('every page whose commands can be run is run', async () => {
+test('every docs page with runnable commands is covered by a test', async () => {
   const names = await readdir(join(ROOT, 'docs'))
   const pages = names.filter((name) => name.endsWith('.md') && commandBlocks(`docs/${name}`).length > 0)
   const here = ['copying.md', 'proxy.md', 'tls.md']
@@ -80,7 +80,7 @@ test('every page whose commands can be run is run', async () => {
   expect(unknown, 'run them here, or say above which test does').toEqual([])
 })
 
-test('members.md and proxy.md: members find each other by a token that another one hosts, and a proxy finds them', async () => {
+test('members.md and proxy.md: members bootstrap from a self-hosted discovery token, and a proxy connects to them', async () => {
   const token = blocksOf('members.md', 6).at(-1) ?? ''
   const [proxy = ''] = blocksOf('proxy.md', 1)
   const { folder, start } = await workplace()
@@ -117,7 +117,7 @@ test('members.md and proxy.md: members find each other by a token that another o
   })
 })
 
-test('tls.md: a cluster of three is secured from nothing, with the certificates that the page makes', async () => {
+test('tls.md: the commands create certificates and secure a new three-member cluster with them', async () => {
   const [make = '', serve = '', ask = '', askWithOne = '', revoke = ''] = blocksOf('tls.md', 5)
   const { start, run } = await workplace()
   const places = new Places()
@@ -167,7 +167,7 @@ test('tls.md: a cluster of three is secured from nothing, with the certificates 
   await eventually('the revoked certificate to be refused', async () => (await start(asked).exited).code !== 0)
 })
 
-test('copying.md: keys are copied and followed until the cut-over, and go through a file', async () => {
+test('copying.md: keys are copied live until the cut-over, and also through an export file', async () => {
   const [live = '', file = ''] = blocksOf('copying.md', 2)
   const { folder, start, run } = await workplace()
   const places = new Places()

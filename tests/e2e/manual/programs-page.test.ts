@@ -1,4 +1,7 @@
-/** docs/programs.md is true: each of its ways reads the configuration and is found by `muster discover`, also on a secure cluster. */
+/**
+ * Verifies docs/programs.md: each example program reads its configuration and is listed by `muster discover`, including on a secure
+ * cluster.
+ */
 import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
@@ -35,7 +38,7 @@ async function openPrograms(url, env = {}) {
   return { ...page, start, isFound, set, wrapped, python, java, secure }
 }
 
-test('a program that knows nothing of muster is found, and restarted with a new setting', async () => {
+test('an unmodified program wrapped by muster is discoverable, and restarts when a setting changes', async () => {
   const { urls } = await startCluster({ members: 1 })
   const { run, start, isFound, set, wrapped } = await openPrograms(urls[0])
   await run(set)
@@ -50,7 +53,7 @@ test.each([
   ['python', 'py1'],
   ['java', 'java1'],
 ])(
-  'the %s program reads its setting, renews, returns after expiry, and deregisters on Ctrl-C',
+  'the %s example reads its setting, renews its key, re-registers after expiry, and deregisters on Ctrl-C',
   async (language, id) => {
     const { urls, client } = await startCluster({ members: 1 })
     const [url] = urls
@@ -99,7 +102,7 @@ test.each(['python', 'java'])('on SIGTERM during a renewal, the %s program delet
   expect(answered).toEqual(['GET 200', 'PUT 404', 'PUT 201', 'DELETE 200'])
 })
 
-test('all three work on a cluster from muster init, with the rights of a service', async () => {
+test("the wrapped, Python and Java examples work on a `muster init` cluster with a service's permissions", async () => {
   const port = await freePort()
   const url = `https://127.0.0.1:${port}`
   const page = await openPrograms(url, { MUSTER_ENDPOINTS: '', STORE_URL: url })

@@ -1,10 +1,10 @@
 /**
- * The README is true: its commands run, in order, and print what stands below them.
+ * Verifies the README: its commands run in order and print the output that is shown below them.
  *
- * Ports become free ones; what differs from run to run (times of expiry) is masked. A command that starts something that
- * stays is started as it stands, with flags that keep it off the fixed ports and out of this folder.
+ * Ports are replaced with free ones, and output that varies between runs (expiry times) is masked. A long-running command is started as
+ * written, with extra flags that keep it off the fixed ports and out of this folder.
  *
- * With NEW_MACHINE=yes they run in a fresh clone of the last commit, on Node.js 20, and the commands are those that the README installs.
+ * With NEW_MACHINE=yes, the commands run on Node.js 20 in a fresh clone of the last commit, using the executables that the README installs.
  */
 import { execFileSync } from 'node:child_process'
 import { mkdir, writeFile } from 'node:fs/promises'

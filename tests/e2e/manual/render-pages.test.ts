@@ -1,4 +1,4 @@
-/** The pages on files and environments made of keys, and on the console, are true: their commands run, in order. */
+/** Verifies the pages on rendering keys into files and environment variables, and on the console, by running their commands in order. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -14,7 +14,7 @@ async function put(path: string, value: string): Promise<void> {
   await fetch(`${member()}/v2/keys${path}`, { method: 'PUT', body: new URLSearchParams({ value }) })
 }
 
-test('render.md: a file once, kept up to date, and with a program', async () => {
+test('render.md: the examples render a file once, keep it up to date, and run a program with it', async () => {
   const { blocks, folder, start, run, map } = await openPage('render.md', 4, member())
   const [once = '', kept = '', beside = ''] = blocks
   expect(await run(once)).toContain(await map('upstream web {\n  server 10.0.0.5:8080;  # 1\n}'))
@@ -31,7 +31,7 @@ test('render.md: a file once, kept up to date, and with a program', async () => 
   expect((await together.exited).code).toBe(143)
 })
 
-test('render.md: a command line of confd works with the name changed', async () => {
+test('render.md: a confd command line works with only the program name changed', async () => {
   const { blocks, folder, start, addFile } = await openPage('render.md', 4, member())
   const resource = `[template]\nsrc = "a.tmpl"\ndest = "${folder}/a.conf"\nkeys = ["/confd/a"]\n`
   await addFile('confd/conf.d/a.toml', resource)
@@ -43,7 +43,7 @@ test('render.md: a command line of confd works with the name changed', async () 
   )
 })
 
-test('env.md: keys are variables, alone where that is asked for, and a signal tells of changes', async () => {
+test('env.md: the examples pass keys as variables, drop other variables with --pristine, and signal on changes', async () => {
   const { blocks, start, run, addFile } = await openPage('env.md', 3, member())
   const [beside = '', pristine = '', signal = ''] = blocks
   const running = start(beside)
@@ -62,7 +62,7 @@ test('env.md: keys are variables, alone where that is asked for, and a signal te
   await told.untilOutput(/^told$/m)
 })
 
-test('configuration.md: a transaction, a file, the history and the way back', async () => {
+test('configuration.md: the transaction, apply, history, revert and rollout examples print the documented output', async () => {
   const { blocks, run, start } = await openPage(
     'configuration.md',
     9,
@@ -89,7 +89,7 @@ test('configuration.md: a transaction, a file, the history and the way back', as
   expect(masked(await run(`${status} || [ $? = 5 ]`))).toBe(masked(shown[3]))
 })
 
-test('console.md: the console of a member, and one that is served from here', async () => {
+test("console.md: the examples print a member's console URL and serve the console locally", async () => {
   const { blocks, start, run } = await openPage('console.md', 3, member())
   const [open = '', etcd = '', several = ''] = blocks
   expect(await run(open)).toBe(`${member()}/muster/console/\n`)

@@ -1,4 +1,4 @@
-/** The pages on services and locks are true: their commands run, in order, and come to what the page says. */
+/** Verifies the pages on services and locks: their commands run in order and produce the documented results. */
 
 import { createConnection, createServer } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
@@ -28,7 +28,7 @@ async function put(path: string, value: string): Promise<void> {
   await fetch(`${member()}/v2/keys${path}`, { method: 'PUT', body: new URLSearchParams({ value }) })
 }
 
-test('run.md: a service and a worker', async () => {
+test('run.md: the examples start a registered service and an unregistered worker', async () => {
   const { blocks, start, addFile } = await openPage('run.md', 2, member())
   for (const [at, name] of ['shop', 'mailer'].entries()) {
     await addFile(name, `#!/bin/sh\nexec ${WITNESS}`, 0o755)
@@ -39,7 +39,7 @@ test('run.md: a service and a worker', async () => {
   expect(await firstIn('/services/mailer')).toBeUndefined()
 })
 
-test('register.md: a program, a service from elsewhere, drains, and a file', async () => {
+test('register.md: the examples register a program, an external service and a file of services, and drain them', async () => {
   const { blocks, start, run, map } = await openPage('register.md', 6, member())
   const [beside = '', alone = '', permanent = '', drain = '', agent = '', file = ''] = blocks
   // The example serves everybody; a test serves this machine.
@@ -72,7 +72,7 @@ test('register.md: a program, a service from elsewhere, drains, and a file', asy
   for (const name of ['web', 'db']) expect(await firstIn(`/services/${name}`)).toBeUndefined()
 })
 
-test('registrator.md: a container is announced under the key that the page shows', async () => {
+test('registrator.md: a container is registered under the documented key', async () => {
   const engine = await FakeEngine.start()
   engine.run({ name: 'web-1', image: 'web', ports: { '80/tcp': 32_768 } })
   const { blocks, start } = await openPage('registrator.md', 1, member(), { DOCKER_HOST: `unix://${engine.path}` })
@@ -81,7 +81,7 @@ test('registrator.md: a container is announced under the key that the page shows
   expect(value).toMatch(/:32768$/)
 })
 
-test('find-services.md: a list, variables for a shell, and changes', async () => {
+test('find-services.md: the examples list instances, print shell variables and follow changes', async () => {
   await put('/services/web/host1:web:80', '10.0.0.5:8080')
   await put('/services/db/host1:db:5432', '10.0.0.7:5432')
   const { blocks, start, run } = await openPage('find-services.md', 8, member())
@@ -96,7 +96,7 @@ test('find-services.md: a list, variables for a shell, and changes', async () =>
   expect((await following.exited).code).toBe(0)
 })
 
-test('find-services.md: one service calls another', async () => {
+test('find-services.md: one service calls another through an ambassador', async () => {
   const { blocks, start, addFile } = await openPage('find-services.md', 8, member(), { no_proxy: '*' })
   await addFile('invoice', 'paid\n')
   await addFile('billing', '#!/bin/sh\nexec python3 -m http.server --bind 127.0.0.1 $MUSTER_SERVICE_PORT\n', 0o755)
@@ -108,7 +108,7 @@ test('find-services.md: one service calls another', async () => {
   await start(shop).untilOutput(/^paid$/m)
 })
 
-test('find-services.md: a fixed address leads to an instance', async () => {
+test('find-services.md: an ambassador forwards a fixed local address to an instance', async () => {
   const database = createServer((socket) => socket.end('from the instance'))
   await new Promise<void>((done) => database.listen(0, '127.0.0.1', done))
   onTestFinished(() => void database.close())
@@ -130,7 +130,7 @@ test('find-services.md: a fixed address leads to an instance', async () => {
   }
 })
 
-test('locks.md: a command under a lock, and one that runs where the candidate leads', async () => {
+test('locks.md: the examples run a command under a lock, and another only on the elected leader', async () => {
   const { blocks, start, run, addFile } = await openPage('locks.md', 2, member())
   const [lock = '', elect = ''] = blocks
   await addFile('backup.sh', '#!/bin/sh\necho "$MUSTER_LOCK_NAME $MUSTER_LOCK_FENCE"\n', 0o755)

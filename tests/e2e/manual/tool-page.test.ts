@@ -1,9 +1,9 @@
-/** docs/tool.md is true: its walk runs against a member, in order, and every line of it does what it says. */
+/** Verifies docs/tool.md: its CLI walkthrough runs in order against a member, and each command behaves as documented. */
 import { expect, test } from 'vitest'
 import { startCluster } from '../../support/cluster.ts'
 import { openPage } from '../../support/page-shell.ts'
 
-test('the walk through the tool', async () => {
+test('the CLI walkthrough in tool.md runs and prints the expected output', async () => {
   const { urls } = await startCluster({ members: 1 })
   const { blocks, start } = await openPage('tool.md', 1, urls.join())
   const child = start(blocks[0] ?? '')

@@ -1,5 +1,6 @@
 /**
- * docs/troubleshooting.md is true: its commands run, and whatever it quotes in a first column is what programs say when that trouble is made.
+ * Verifies docs/troubleshooting.md: its commands run, and each message that is quoted in the first column of a table is printed when that
+ * problem is reproduced.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -49,7 +50,7 @@ async function said(machine: Machine, commands: string): Promise<string> {
   return child.stdout + child.stderr
 }
 
-test('each trouble with services, changes, DNS and logins looks as the page says', async () => {
+test('each service, rollout, DNS and login problem produces the message that troubleshooting.md quotes', async () => {
   const { run, start, attempt, startMembers, seats } = await initCluster(['a'])
   const [memberDns, agentDns] = [await freePort(), await freePort()]
   const [member] = await startMembers(['a'], `--listen-dns 127.0.0.1:${memberDns}`)
@@ -132,7 +133,7 @@ test('each trouble with services, changes, DNS and logins looks as the page says
   expect([...unheard]).toEqual([])
 })
 
-test('each trouble with members looks as the page says', async () => {
+test('each member problem produces the message that troubleshooting.md quotes', async () => {
   const blocks = commandBlocks(PAGE).map(({ commands }) => commands)
   expect(blocks, 'run the new block here').toHaveLength(1)
   const [look = ''] = blocks

@@ -1,9 +1,12 @@
-/** docs/upgrade.md is true: each member in turn is restarted, clients of the others notice nothing, and the export leads back. */
+/**
+ * Verifies docs/upgrade.md: members are restarted one at a time without affecting clients of the other members, and the export allows a
+ * rollback.
+ */
 import { expect, test } from 'vitest'
 import { startMachines } from '../../support/muster-machines.ts'
 import { commandBlocks } from '../../support/page-blocks.ts'
 
-test('the commands of the page, in order', async () => {
+test('the commands in upgrade.md restart each member without failed writes, and roll back from the export', async () => {
   const blocks = commandBlocks('docs/upgrade.md').map(({ commands }) => commands)
   expect(blocks, 'run the new block here').toHaveLength(3)
   const [before = '', restart = '', back = ''] = blocks

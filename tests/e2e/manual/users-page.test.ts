@@ -1,11 +1,11 @@
-/** docs/users.md is true: its commands run, in order, and what it says of their effect holds. */
+/** Verifies docs/users.md: its commands run in order and have the documented effects. */
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { initCluster, stop } from '../../support/init-cluster.ts'
 import { startMachines } from '../../support/muster-machines.ts'
 import { commandBlocks, fileBlocks } from '../../support/page-blocks.ts'
 
-test('authentication is enabled, a service and a person get rights, she loses them, a secret is purged, and root gets back in', async () => {
+test("the commands in users.md enable auth, grant and revoke access, purge a secret, and reset root's password", async () => {
   const blocks = commandBlocks('docs/users.md').map(({ commands }) => commands)
   expect(blocks, 'run the new block here').toHaveLength(8)
   const [on, tokens, role, change, leave, apply, purge, lost] = blocks
@@ -82,7 +82,7 @@ test('authentication is enabled, a service and a person get rights, she loses th
   expect(await machine.log()).toContain('root has a new password')
 })
 
-test("the steps for an administrator make a copy of the cluster's folders worthless", async () => {
+test('the documented CA and token rotation invalidates the credentials in an old copy of the cluster folders', async () => {
   const { run, attempt, startMembers, seats } = await initCluster(['a'])
   const [member] = await startMembers()
   await run('cp -r muster-cluster old')

@@ -1,6 +1,6 @@
 /**
- * Discovery and proxies with one end of ours and one of a real etcd 3.4: tokens that muster hosts for etcd and the other way round,
- * proxies of each in front of the other.
+ * Tests interoperability with a real etcd 3.4: each program hosts a discovery token for the other, and each runs as a proxy in front of the
+ * other.
  */
 
 import { spawnSync } from 'node:child_process'
@@ -50,8 +50,8 @@ async function host(folder: string, size: number): Promise<string> {
   return `${member.url}${TOKEN}`
 }
 
-describe.skipIf(!hasEtcd)('beside a real etcd (skipped where it is not installed)', () => {
-  test('two etcds find each other through a token that muster hosts', async () => {
+describe.skipIf(!hasEtcd)('interoperability with a real etcd (skipped where it is not installed)', () => {
+  test('two etcd members bootstrap from a discovery token that muster hosts', async () => {
     const folder = await scratchDir()
     const token = await host(folder, 2)
     const one = await start('etcd', 'one', folder, '--discovery', token)
@@ -65,7 +65,7 @@ describe.skipIf(!hasEtcd)('beside a real etcd (skipped where it is not installed
     expect(late.child.stderr).toContain('discovery: cluster is full')
   })
 
-  test('two musterds find each other through a token that etcd hosts, under the ids that etcd would give them', async () => {
+  test('two muster members bootstrap from a discovery token that etcd hosts, and register under their member ids', async () => {
     const folder = await scratchDir()
     const peer = `http://127.0.0.1:${await freePort()}`
     const urls = ['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer]
@@ -86,7 +86,7 @@ describe.skipIf(!hasEtcd)('beside a real etcd (skipped where it is not installed
   test.each([
     ['musterd', 'etcd'],
     ['etcd', 'musterd'],
-  ] as const)('a proxy of %s in front of a member of %s', async (proxyOf, memberOf) => {
+  ] as const)('the %s proxy forwards requests to a member that runs %s', async (proxyOf, memberOf) => {
     const folder = await scratchDir()
     const peer = `http://127.0.0.1:${await freePort()}`
     const urls = ['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer]

@@ -1,5 +1,5 @@
 /**
- * Leaving an etcd 3.4 for good: what clients bring along with them to the new cluster, and words that would go wrong.
+ * Tests the final cut-over from etcd 3.4: the state that clients carry over to the new cluster, and invalid command-line arguments.
  */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -27,8 +27,8 @@ async function post(url: string, path: string, value: string): Promise<string> {
   return JSON.parse(await curl('-X', 'POST', `${url}/v2/keys${path}`, '-d', `value=${value}`)).node.key
 }
 
-describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is not installed)', () => {
-  test('a muster with the flags of the etcd that it replaces, and so with its cluster id, takes its place', async () => {
+describe.skipIf(!isEtcdInstalled())('cut-over from etcd 3.4 (skipped where it is not installed)', () => {
+  test('import succeeds into a muster cluster that has the same cluster id as the source etcd', async () => {
     const source = await startSource({ peerUrl: DEFAULT_PEER_URL })
     const told = ['--initial-advertise-peer-urls', DEFAULT_PEER_URL, '--initial-cluster', `default=${DEFAULT_PEER_URL}`]
     const target = await startMember('default', told)
@@ -44,7 +44,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     expect(itself.stderr).toMatch(/^muster: /m)
   })
 
-  test('a queue goes on in order, and a watcher comes along with its index', async () => {
+  test('in-order keys keep their order after the cut-over, and a watch from an old index gets error 401', async () => {
     const source = await startSource()
     const target = await startMember()
     await put(source.url, '/busy', 'value=0', 'ttl=500')
@@ -79,7 +79,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     expect(event?.node.key).toBe(next)
   })
 
-  test('the other way round, where nobody can take the index on, writes lift it past the names of POST', async () => {
+  test('importing into etcd raises its index with writes, so that new in-order keys sort last', async () => {
     const source = await startMember()
     const target = await startSource()
     await using old = new MusterClient({ endpoints: [source.url] })
@@ -93,7 +93,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     expect(await curl(`${target.url}/v2/keys/_muster_lift`)).toContain('"errorCode":100')
   })
 
-  test('a prefix that is mistyped fails, for import, export and files, and empties nothing', async () => {
+  test('import and export fail on a prefix that does not exist, and delete nothing at the target', async () => {
     const source = await startSource()
     const target = await startMember()
     await put(source.url, '/services/web', 'value=1')
@@ -113,8 +113,8 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
   })
 })
 
-describe('words', () => {
-  test('that exclude each other are refused, and a file that is not there is told as such', async () => {
+describe('`muster import` arguments and output', () => {
+  test('rejects mutually exclusive flags, and reports a missing file', async () => {
     const { url } = await startMember()
     const both = await ended(muster('import', '--from', url, '--to', url, '--once', '--cut-over'))
     expect(both).toMatchObject({ code: 2, stderr: expect.stringContaining('give either --once or --cut-over') })
@@ -125,7 +125,7 @@ describe('words', () => {
     })
   })
 
-  test('names of thousands of characters are cut where people read them, and whole in JSON', async () => {
+  test('shortens very long key names in human-readable output', async () => {
     const { url } = await startMember()
     const key = `/${'k'.repeat(2_000)}`
     await put(url, key, 'value=mine')

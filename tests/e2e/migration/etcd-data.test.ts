@@ -1,4 +1,7 @@
-/** `muster export` and `muster import` on the data directory of a real etcd 3.4, with no etcd to ask (`tests/disk/etcd/recorded.test.ts`). */
+/**
+ * Tests `muster export` and `muster import` on the data directory of a real etcd 3.4, without a running etcd (see
+ * `tests/disk/etcd/recorded.test.ts`).
+ */
 import { cp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -30,7 +33,7 @@ async function recordedKeys(): Promise<ReadonlyMap<string, string>> {
   return found
 }
 
-test('a log outside the data directory is found with --wal-dir', async () => {
+test('export reads a write-ahead log outside the data directory with --wal-dir', async () => {
   const dataDir = await scratchDir()
   await cp(join(RECORDED, 'member/snap'), join(dataDir, 'member/snap'), { recursive: true })
   const { code, stdout } = await ended(
@@ -40,7 +43,7 @@ test('a log outside the data directory is found with --wal-dir', async () => {
   expect(stdout).toContain('"index":104')
 })
 
-test('the keys of an etcd that was stopped are written to a file', async () => {
+test('export --from-data-dir writes out all keys of a stopped etcd', async () => {
   const { code, stdout } = await ended(muster('export', '--from-data-dir', RECORDED))
   expect(code).toBe(0)
   const [header, ...nodes] = stdout
@@ -62,7 +65,7 @@ test('the keys of an etcd that was stopped are written to a file', async () => {
   ])
 })
 
-test('they are brought into a cluster', async () => {
+test('import --from-data-dir loads the keys of a stopped etcd into a cluster', async () => {
   const member = await startMember()
   const words = ['import', '--from-data-dir', RECORDED, '--to', member.url, '--json']
   const child = muster(...words)
@@ -78,7 +81,7 @@ test.each([
   [['--from-data-dir', join(ROOT, 'tests')], 1, /is no data directory of an etcd/],
   [['--from-data-dir', RECORDED, '--prefix', '/nowhere'], 1, /has nothing at \/nowhere/],
   [['--from-data-dir', RECORDED, 'file.jsonl'], 2, /give either --from URLS, --from-data-dir DIR or a FILE/],
-])('muster import %j ends with %i', async (words, status, said) => {
+])('muster import with the invalid arguments %j exits with %i', async (words, status, said) => {
   const member = await startMember()
   const { code, stderr } = await ended(muster('import', '--to', member.url, ...words))
   expect(stderr).toMatch(said)

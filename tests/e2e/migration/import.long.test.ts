@@ -1,8 +1,9 @@
 /**
- * A million keys in bounded memory: `muster import` between two servers that make them up as they are asked.
+ * Tests that `muster import` handles a million keys in bounded memory, between two fake servers that generate the keys on request.
  *
- * Both sides have the same tree, but for a thousand keys that the target lacks, so that the test takes seconds: what a pass
- * keeps in memory does not depend on how much it writes. `tests/e2e/migration/import.test.ts` with `IMPORT_KEYS=1000000` does it all with real servers.
+ * Both sides have the same tree, except for a thousand keys that the target lacks. This keeps the test to seconds, and is valid because the
+ * memory that a pass uses does not depend on how much it writes. `tests/e2e/migration/import.test.ts` with `IMPORT_KEYS=1000000` runs the
+ * full import with real servers.
  */
 
 import { once } from 'node:events'
@@ -64,7 +65,7 @@ async function startVast(missing: number): Promise<{ readonly url: string; write
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, writes: () => writes }
 }
 
-test('a million keys are compared, completed and verified in bounded memory', async () => {
+test('import compares a million keys, copies the missing ones and verifies the result in bounded memory', async () => {
   const source = await startVast(0)
   const target = await startVast(MISSING)
   const words = ['import', '--from', source.url, '--to', target.url, '--once', '--json']

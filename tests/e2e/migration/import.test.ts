@@ -1,8 +1,9 @@
 /**
- * `muster import` and `muster export` with real servers: an etcd 3.4 that is left while it is written to, and all that may go wrong.
+ * Tests `muster import` and `muster export` with real servers: migration from an etcd 3.4 that is still receiving writes, and the failure
+ * cases.
  *
- * Trees are compared with plain recursive GETs, by nothing that the commands use. `IMPORT_KEYS` sets the size of the
- * large one.
+ * Trees are compared with plain recursive GETs, independently of the code that the commands use. `IMPORT_KEYS` sets the size of the large
+ * tree.
  */
 
 import { readFile, truncate, writeFile } from 'node:fs/promises'
@@ -32,8 +33,8 @@ async function expectEqualTrees(source: string, target: string, hidden: readonly
   expect(differences(await readTree(source, places), await readTree(target, places))).toEqual([])
 }
 
-describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is not installed)', () => {
-  test(`${KEYS} keys are imported while they are written to, and the trees end equal`, {
+describe.skipIf(!isEtcdInstalled())('migration from etcd 3.4 (skipped where it is not installed)', () => {
+  test(`imports ${KEYS} keys under concurrent writes, and both trees end up equal`, {
     timeout: IMPORT_MS_MAX,
   }, async () => {
     const { url } = await startSource()
@@ -62,7 +63,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     )
   })
 
-  test('what the API can hold arrives: directories, times to live, hidden keys, all characters, large values', async () => {
+  test('imports directories, TTLs, hidden keys, special characters and large values, and reports a rejected key', async () => {
     const { url } = await startSource()
     const member = await startMember()
     await put(url, '/empty', 'dir=true')
@@ -92,7 +93,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     expect(shown.node.nodes[0].nodes[0].ttl).toBeGreaterThan(340)
   })
 
-  test('a key that is kept alive by silent refreshes stays alive at the target, and dies when nobody refreshes it', async () => {
+  test('a key whose TTL is refreshed at the source stays alive at the target, and an unrefreshed key expires', async () => {
     const { url } = await startSource()
     const member = await startMember()
     await put(url, '/alive', 'value=a', 'ttl=5')
@@ -117,7 +118,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     expect((await ended(child)).code).toBe(0)
   })
 
-  test('it follows until SIGUSR1, ends once the source is quiet, and says so', async () => {
+  test('import follows changes until SIGUSR1, then exits once the source is idle and prints "equal"', async () => {
     const { url } = await startSource()
     const member = await startMember()
     await put(url, '/a', 'value=1')
@@ -133,7 +134,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     await expectEqualTrees(url, member.url)
   })
 
-  test('interrupted in the middle and run again it comes to the same end, with what was removed meanwhile', async () => {
+  test('an interrupted import can be rerun, and --delete removes keys that the source no longer has', async () => {
     const { url } = await startSource()
     const member = await startMember()
     await fill(url, 6_000)
@@ -162,7 +163,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     await expectEqualTrees(url, member.url)
   })
 
-  test('history that is lost on the way is made up for by comparing again', async () => {
+  test("import resyncs when it falls behind the source's event history", async () => {
     const { url, port } = await startSource()
     const member = await startMember()
     const wire = await new TcpProxy(() => port).listen()
@@ -184,7 +185,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     expect((await readTree(member.url)).has('/gone')).toBe(false)
   })
 
-  test('an export holds the hidden keys that the history still shows', async () => {
+  test('an export includes the hidden keys that still appear in the event history', async () => {
     const { url } = await startSource()
     await put(url, '/app/_h/_i/x', 'value=1')
     await put(url, '/other/_k', 'value=2')
@@ -194,7 +195,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     expect(paths.map((line) => JSON.parse(line).path)).toEqual(['/app', '/app/_h', '/app/_h/_i', '/app/_h/_i/x'])
   })
 
-  test('on the way back to etcd all hidden keys come along, and are compared', async () => {
+  test('an import from muster back to etcd copies and verifies all hidden keys', async () => {
     const member = await startMember()
     const { url } = await startSource()
     await put(member.url, '/app/a', 'value=1')
@@ -213,7 +214,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     await expectEqualTrees(member.url, url, ['/app/_h', '/app/_h/_i', '/_top'])
   }, 60_000)
 
-  test('a source that dies in the middle is told in a sentence that says what to do', async () => {
+  test('import exits with an error that says how to resume when the source dies midway', async () => {
     const source = await startSource()
     const member = await startMember()
     await fill(source.url, 2_000)
@@ -229,7 +230,7 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
     expect(stderr).not.toMatch(/^ {4}at /m)
   })
 
-  test('a source that nobody serves is told at once, and wrong words are', async () => {
+  test('import fails at once on an unreachable source or invalid arguments', async () => {
     const member = await startMember()
     const nobody = await ended(muster('import', '--from', `http://127.0.0.1:${await freePort()}`, '--to', member.url))
     expect(nobody).toMatchObject({
@@ -243,8 +244,8 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
   })
 })
 
-describe('between members of muster', () => {
-  test('a file that cannot be written is told in a sentence', async () => {
+describe('import and export between muster clusters', () => {
+  test('export reports an unwritable output file without a stack trace', async () => {
     const { url } = await startMember()
     const file = join(await scratchDir(), 'none', 'backup.jsonl')
     const noFolder = await ended(muster('export', '--endpoints', url, '-o', file))
@@ -252,7 +253,7 @@ describe('between members of muster', () => {
     expect(noFolder.stderr).not.toMatch(/^ {4}at /m)
   })
 
-  test('all hidden keys come to root, a subtree may get another place, and what was there stays', async () => {
+  test('an import as root includes hidden keys, moves a subtree with --to-prefix, and keeps existing keys', async () => {
     const source = await startMember()
     const target = await startMember()
     await put(source.url, '/app/a', 'value=1')
@@ -287,7 +288,7 @@ describe('between members of muster', () => {
     })
   })
 
-  test('through a file and back, also over standard input; a file that was cut is refused before anything is written', async () => {
+  test('an export round-trips through a file or stdin, and a truncated file is rejected before any write', async () => {
     const source = await startMember()
     const target = await startMember()
     const file = join(await scratchDir(), 'backup.jsonl')

@@ -1,11 +1,11 @@
-/** `muster import` and `muster export` take pipes wherever they take files. */
+/** Tests that `muster import` and `muster export` accept pipes wherever they accept files. */
 import { readdir } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { curl } from '../../support/curl.ts'
 import { shellFor } from '../../support/muster-shell.ts'
 import { ended, put, startMember } from '../../support/transfer-command.ts'
 
-test('snapshots and exports come from standard input and named pipes, and a pipe stays one', async () => {
+test('import and export read from stdin and named pipes, and export does not replace a named pipe with a file', async () => {
   const { url } = await startMember()
   await put(url, '/k', 'value=precious')
   const { folder, shell } = await shellFor(url)

@@ -1,4 +1,4 @@
-/** `npm run cluster`, as typed: three members that serve, and a Ctrl-C that ends them all. */
+/** Tests `npm run cluster` as a user runs it: three members serve requests, and Ctrl-C stops them all. */
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
@@ -7,7 +7,7 @@ import { KeysClient } from '../../support/keys-client.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
 
 describe('npm run cluster', () => {
-  test('serves from three members with prefixed lines, and Ctrl-C ends all of them in order', async () => {
+  test('starts three members, prefixes their output with their names, and stops them cleanly on Ctrl-C', async () => {
     const ports: number[] = []
     while (ports.length < 6) ports.push(await freePort())
     const [clientPorts, peerPorts] = [ports.slice(0, 3), ports.slice(3)]

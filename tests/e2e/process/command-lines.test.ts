@@ -1,6 +1,6 @@
 /**
- * Command lines, unit files and environments that public deployments of etcd used, given to musterd as they stand but for addresses
- * and folders: each starts, serves a write and a read, and warns of what it does not follow; or says why it does not start.
+ * Runs musterd with command lines, unit files and environments from public etcd deployments, unchanged except for addresses and folders.
+ * Each one either starts, serves a write and a read, and warns about ignored options, or reports why it cannot start.
  */
 import { spawnSync } from 'node:child_process'
 import { lookup } from 'node:dns/promises'
@@ -119,8 +119,8 @@ async function launch(
   return { child, url: 'config' in loaded ? loaded.config.listenClientUrls[0]?.href : undefined }
 }
 
-describe('a public deployment of etcd', () => {
-  test.each(DEPLOYMENTS)('$what', async (deployment) => {
+describe('command lines from public etcd deployments', () => {
+  test.each(DEPLOYMENTS)('starts, or reports why it cannot, when configured as in: $what', async (deployment) => {
     const { machines, outcome, warnings } = deployment
     const folder = await scratchDir()
     const relocation = new Relocation(Object.keys(machines), folder)
@@ -150,7 +150,7 @@ describe('a public deployment of etcd', () => {
   })
 
   test.skipIf(!hasNamespaces)(
-    "the book's first line, etcd -name myetcd, at its own ports (skipped without unshare and ip)",
+    "`-name myetcd` alone serves on etcd's default ports 2379 and 4001 (skipped without unshare and ip)",
     async () => {
       // In a network of its own, where the default ports are free whatever else runs on this machine.
       const ask = 'curl -sS --retry 40 --retry-delay 1 --retry-connrefused --max-time 40'
@@ -172,7 +172,7 @@ describe('a public deployment of etcd', () => {
     },
   )
 
-  test('a 3.4 with a small --max-request-bytes, which etcd does not apply to v2, takes 2 MiB as it did there', async () => {
+  test('accepts a 2 MiB value despite a smaller --max-request-bytes, as etcd 3.4 does for v2', async () => {
     const substitute = await freePorts()
     const child = start(await scratchDir(), substitute(`${OWN_URLS} --max-request-bytes=1572864`))
     await child.untilOutput(/^musterd is ready: /m)
@@ -182,15 +182,18 @@ describe('a public deployment of etcd', () => {
     expect(put.status).toBe(201)
   })
 
-  test.skipIf(!isNameOwn)('a name to listen at (skipped where that of this machine has no address of it)', async () => {
-    const substitute = await freePorts()
-    const urls = OWN_URLS.replaceAll('127.0.0.1', hostname())
-    const child = start(await scratchDir(), substitute(urls))
-    await child.untilOutput(/^musterd is ready: /m)
-    expect(await curl(`http://${hostname()}:${substitute('12379')}/health`)).toBe('{"health":"true"}')
-  })
+  test.skipIf(!isNameOwn)(
+    "listens on a host name (skipped where this machine's name does not resolve to a local address)",
+    async () => {
+      const substitute = await freePorts()
+      const urls = OWN_URLS.replaceAll('127.0.0.1', hostname())
+      const child = start(await scratchDir(), substitute(urls))
+      await child.untilOutput(/^musterd is ready: /m)
+      expect(await curl(`http://${hostname()}:${substitute('12379')}/health`)).toBe('{"health":"true"}')
+    },
+  )
 
-  test('a name to listen at that has no address is told in a sentence', async () => {
+  test('exits with a clear error when the host name to listen on cannot be resolved', async () => {
     const substitute = await freePorts()
     const urls = OWN_URLS.replace('127.0.0.1', 'none.invalid')
     const child = start(await scratchDir(), substitute(urls))
@@ -198,7 +201,7 @@ describe('a public deployment of etcd', () => {
     expect(child.stderr).toMatch(/cannot listen at http:\/\/none\.invalid:\d+: the name cannot be resolved/)
   })
 
-  test('metrics and health apart from the keys: --listen-metrics-urls', async () => {
+  test('--listen-metrics-urls serves metrics and health, but not keys, on a separate port', async () => {
     const substitute = await freePorts()
     const words = substitute(`${OWN_URLS} --listen-metrics-urls http://127.0.0.1:14001 --log-outputs=etcd.log`)
     const child = start(await scratchDir(), words)

@@ -1,4 +1,4 @@
-/** The plain use of each command whose other tests need the gate. They share one member. */
+/** Smoke tests for each command whose other tests are not in the quick suite. The tests share one member. */
 import { Resolver } from 'node:dns/promises'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -51,7 +51,7 @@ test('a registered service is listed, resolved, reached through the ambassador a
   await expect.poll(() => read('/services/web/a')).toBeUndefined()
 })
 
-test('a proxy passes requests on', async () => {
+test('a proxy forwards requests to a member', async () => {
   await write('/proxied', 'yes')
   const url = `http://127.0.0.1:${await freePort()}`
   const members = ['--initial-cluster', cluster().members[0].spec.initialCluster]
@@ -59,7 +59,7 @@ test('a proxy passes requests on', async () => {
   expect(await eventually('the proxy', () => read('/proxied', url))).toBe('yes')
 })
 
-test('a backup is a data directory that serves the keys', async () => {
+test('`muster backup` writes a data directory from which a server can serve the keys', async () => {
   await write('/saved', 'yes')
   const dataDir = join(cluster().folder, 'backup')
   await run('backup', '--backup-dir', dataDir)

@@ -1,4 +1,4 @@
-/** The sizing rule at 512 MiB, with the worst keys of each kind. */
+/** Tests the memory sizing rule at 512 MiB, with worst-case keys of each shape. */
 import { availableParallelism } from 'node:os'
 import { expect, test } from 'vitest'
 import { SHAPES } from '../../support/key-shapes.ts'
@@ -8,7 +8,7 @@ import { scratchDir } from '../../support/scratch.ts'
 const MEMORY_BYTES = 512 * 2 ** 20
 
 test.for(Object.keys(SHAPES).filter((name) => name !== '2 MB'))(
-  'members that are full of %s stay within their memory, and lose no term',
+  'members filled with keys of shape "%s" stay within their memory limit and cause no leader election',
   { timeout: 900_000 },
   async (shape) => {
     // As capacity.md advises for so many directories.

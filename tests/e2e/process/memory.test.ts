@@ -1,4 +1,4 @@
-/** Members whose heap is really small. Without the limit on the store each of these runs ends with V8's "heap out of memory". */
+/** Tests members with a very small heap. Without the store's memory limit, each of these runs would crash with V8's "heap out of memory". */
 
 import { expect, test } from 'vitest'
 import { startCluster } from '../../support/cluster.ts'
@@ -10,7 +10,7 @@ import { sized } from '../../support/search.ts'
 const MEMORY_BYTES = 200 * 2 ** 20
 
 test.for(['100 KB', 'deep', 'mixed'].slice(sized(2, 0)))(
-  'members that are flooded with keys (%s) warn, refuse, answer on every route, take a snapshot, restart, and go on after a delete',
+  'members flooded with keys (%s) warn and reject writes at the memory limit, and recover after a delete',
   { timeout: 300_000 },
   async (shape) => {
     // Other tests share the cores. `memory.long.test.ts` has the default timeout.
@@ -29,7 +29,7 @@ test.for(['100 KB', 'deep', 'mixed'].slice(sized(2, 0)))(
 )
 
 test.for([[], [{ action: 'delete', key: '/top' }]])(
-  'a small transaction of deep keys that cannot fit is refused (%#)',
+  'a small transaction whose deeply nested keys would exceed the memory limit is rejected (case %#)',
   async (first) => {
     const {
       client,

@@ -1,4 +1,4 @@
-/** A member that may have few files open: clients never take those that its store needs. As real processes. */
+/** Tests real processes with a low open-file limit: client connections never use up the file descriptors that the store needs. */
 
 import { Agent, request } from 'node:http'
 import { connect, type Socket } from 'node:net'
@@ -56,7 +56,7 @@ function put(port: number, agent: Agent): Promise<number | undefined> {
   })
 }
 
-test('more clients than it may have files: some are closed, writes go on, and one line at start said so', async () => {
+test('with a low open-file limit, a member warns at startup, closes excess connections and keeps accepting writes', async () => {
   const { child, spec } = await startWith(512)
   await child.untilOutput(/^musterd is ready: /m)
   const agent = new Agent({ keepAlive: true, maxSockets: 1 })
@@ -75,7 +75,7 @@ test('more clients than it may have files: some are closed, writes go on, and on
   expect(output).toMatch(/openFilesMax=512 maxConnections=20000 connectionsMax=\d+/)
 })
 
-test('a proxy without files for more clients says so, and serves again when there are', async () => {
+test('a proxy logs when it runs out of file descriptors, and serves again once some are free', async () => {
   const port = await freePort()
   const words = ['--proxy', 'on', '--data-dir', await scratchDir(), '--listen-client-urls', `http://127.0.0.1:${port}`]
   const nobody = `solo=http://127.0.0.1:${await freePort()}`
@@ -96,7 +96,7 @@ test('a proxy without files for more clients says so, and serves again when ther
   expect(child.exit).toBeUndefined()
 })
 
-test('so few files that nothing would be left for clients: it says how many it needs, and does not start', async () => {
+test('a member refuses to start when the open-file limit is too low, and reports how many it needs', async () => {
   const { child } = await startWith(100)
   expect(await child.exited).toMatchObject({ code: 1 })
   expect(child.stderr).toMatch(/^musterd: cannot start: this process may have 100 files open, and a member needs \d+ /m)

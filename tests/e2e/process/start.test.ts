@@ -1,4 +1,7 @@
-/** Starting and not starting, as real processes; what `tests/bin/` does not cover: other members, other data, other words. */
+/**
+ * Tests successful and failed startup with real processes. It covers the cases that `tests/bin/` does not: other members, other data
+ * directories and other arguments.
+ */
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdir, writeFile } from 'node:fs/promises'
@@ -44,8 +47,8 @@ function musterd(words: readonly string[], env: Record<string, string> = {}, cwd
   return startChild(NODE, [MUSTERD, ...words], { env, ...(cwd === undefined ? {} : { cwd }) })
 }
 
-describe('a start that cannot be', () => {
-  test('because another process has the data directory open, which goes on serving', async () => {
+describe('startup errors', () => {
+  test('fails if another process has the data directory open, and that process keeps serving', async () => {
     const spec = await planOne()
     const first = own(new MemberProcess(spec))
     await first.start()
@@ -55,20 +58,20 @@ describe('a start that cannot be', () => {
     expect(await curl('-X', 'PUT', `${first.url}/v2/keys/k`, '-d', 'value=v')).toContain('"value":"v"')
   })
 
-  test('because the data directory is that of an etcd, and holds no log', async () => {
+  test('fails on an etcd data directory that has no write-ahead log', async () => {
     const spec = await planOne()
     await mkdir(join(spec.dataDir, 'member/wal'), { recursive: true })
     await writeFile(join(spec.dataDir, 'member/wal/0.wal'), 'not ours')
     await expectRefusal(musterd(memberArgs(spec)), /^musterd: cannot take over etcd's data: .*wal holds no log/m)
   })
 
-  test('because the data directory cannot be made', async () => {
+  test('fails if the data directory cannot be created', async () => {
     const spec = await planOne()
     await writeFile(spec.dataDir, 'a file')
     await expectRefusal(musterd(memberArgs(spec)), /^musterd: cannot use ".*solo" as data directory: /m)
   })
 
-  test.each(['clientPort', 'peerPort'] as const)('because its %s is taken', async (which) => {
+  test.each(['clientPort', 'peerPort'] as const)('fails if its %s is already in use', async (which) => {
     const spec = await planOne()
     const taken = createServer().listen(spec[which], '127.0.0.1')
     await new Promise((done) => taken.once('listening', done))
@@ -89,12 +92,12 @@ describe('a start that cannot be', () => {
     ['--initial-advertise-peer-urls', 'http://127.0.0.1:1/path'],
     ['--advertise-client-urls', ':1'],
     ['--initial-cluster', 'solo'],
-  ])('because %s %s is no good', async (flag, value) => {
+  ])('fails if %s has the invalid value %s', async (flag, value) => {
     const spec = await planOne([flag, value])
     await expectRefusal(musterd(memberArgs(spec)), new RegExp(`^musterd: .*${flag}`, 'm'))
   })
 
-  test('because the initial cluster does not know its name, or knows other URLs of it', async () => {
+  test("fails if --initial-cluster lacks the member's name or lists different URLs for it", async () => {
     const spec = await planOne()
     const unknown = { ...spec, initialCluster: 'other=http://127.0.0.1:1' }
     await expectRefusal(
@@ -109,8 +112,8 @@ describe('a start that cannot be', () => {
   })
 })
 
-describe('a good start', () => {
-  test('is one clear line, and what was acknowledged before kill -9 is there after it, with its indexes', async () => {
+describe('successful startup', () => {
+  test('prints one ready line, and keeps an acknowledged write and its indexes across kill -9', async () => {
     const member = own(new MemberProcess(await planOne()))
     await member.start()
     const { clientPort, peerPort } = member.spec
@@ -126,7 +129,7 @@ describe('a good start', () => {
     expect(get).toBe(put.replace('"action":"set"', '"action":"get"'))
   })
 
-  test('takes flags in the manner of Go', async () => {
+  test('accepts Go-style flags with a single dash', async () => {
     const spec = await planOne()
     const words = memberArgs(spec).map((word) => word.replace(/^--/, '-'))
     const joined = words.flatMap((word, at) => (word.startsWith('-') ? [`${word}=${words[at + 1]}`] : []))
@@ -136,7 +139,7 @@ describe('a good start', () => {
     expect(await curl(`http://127.0.0.1:${spec.clientPort}/v2/machines`)).toBeDefined()
   })
 
-  test('takes ETCD_ variables, MUSTER_ ones before them, and flags before both', async () => {
+  test('reads ETCD_ variables, which MUSTER_ variables override, and flags override both', async () => {
     const spec = await planOne()
     const words = memberArgs(spec)
     const env: Record<string, string> = {}

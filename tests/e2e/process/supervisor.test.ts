@@ -1,4 +1,7 @@
-/** What systemd and a container's kernel expect of the commands: word of being ready, an end on signals, no dead children. */
+/**
+ * Tests the behaviour that systemd and containers require of the commands: readiness notification, exit on signals, and reaping of zombie
+ * processes.
+ */
 
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -29,31 +32,34 @@ async function startMember(): Promise<MemberProcess> {
   return member
 }
 
-test.each(['a path', 'an abstract name'])('systemd hears when a member serves, lives and stops (%s)', async (kind) => {
-  const folder = await scratchDir()
-  const address = kind === 'a path' ? join(folder, 'notify') : `@muster-${process.pid}-${performance.now()}`
-  const taken: string[] = []
-  const take = takeDatagrams(address)
-  const heard = (text: string) => () => taken.push(...take()) > 0 && taken.find((state) => state.includes(text))
-  const child = startChild(NODE, [MUSTERD, ...memberArgs(await planOne(folder))], {
-    env: { NOTIFY_SOCKET: address, WATCHDOG_USEC: '400000' },
-  })
-  const ready = await eventually('READY=1', heard('READY=1'))
-  // It serves by then, and not just soon.
-  expect(child.stdout).toMatch(/^musterd is ready/m)
-  expect(ready).toMatch(/^READY=1\nSTATUS=member "solo" \(/)
-  taken.length = 0
-  await eventually('the watchdog to be fed twice', () => {
-    taken.push(...take())
-    return taken.filter((state) => state === 'WATCHDOG=1').length >= 2
-  })
-  child.kill('SIGTERM')
-  await eventually('STOPPING=1', heard('STOPPING=1'))
-  expect(await child.exited).toEqual({ code: 0, signal: null })
-  expect(child.stderr).not.toContain('Experimental')
-})
+test.each(['a path', 'an abstract name'])(
+  'a member sends READY, WATCHDOG and STOPPING notifications to systemd (socket with %s)',
+  async (kind) => {
+    const folder = await scratchDir()
+    const address = kind === 'a path' ? join(folder, 'notify') : `@muster-${process.pid}-${performance.now()}`
+    const taken: string[] = []
+    const take = takeDatagrams(address)
+    const heard = (text: string) => () => taken.push(...take()) > 0 && taken.find((state) => state.includes(text))
+    const child = startChild(NODE, [MUSTERD, ...memberArgs(await planOne(folder))], {
+      env: { NOTIFY_SOCKET: address, WATCHDOG_USEC: '400000' },
+    })
+    const ready = await eventually('READY=1', heard('READY=1'))
+    // It serves by then, and not just soon.
+    expect(child.stdout).toMatch(/^musterd is ready/m)
+    expect(ready).toMatch(/^READY=1\nSTATUS=member "solo" \(/)
+    taken.length = 0
+    await eventually('the watchdog to be fed twice', () => {
+      taken.push(...take())
+      return taken.filter((state) => state === 'WATCHDOG=1').length >= 2
+    })
+    child.kill('SIGTERM')
+    await eventually('STOPPING=1', heard('STOPPING=1'))
+    expect(await child.exited).toEqual({ code: 0, signal: null })
+    expect(child.stderr).not.toContain('Experimental')
+  },
+)
 
-test('SIGUSR1 opens no debugger', async () => {
+test('SIGUSR1 does not start the Node.js debugger', async () => {
   const member = await startMember()
   member.child.kill('SIGUSR1')
   expect((await fetch(`${member.url}/version`)).ok).toBe(true)
@@ -82,7 +88,7 @@ function childrenOf(parent: number): readonly { readonly pid: number; readonly s
 }
 
 test.skipIf(!hasNamespaces)(
-  'the first process of a container ends on TERM, whichever command it is (skipped without unshare)',
+  'watch, exec-watch and env exit on SIGTERM when running as PID 1 (skipped without unshare)',
   async () => {
     const member = await startMember()
     const commands = [
@@ -109,18 +115,21 @@ test.skipIf(!hasNamespaces)(
   },
 )
 
-test.skipIf(!hasNamespaces)('the first process of a container buries orphans (skipped without unshare)', async () => {
-  const member = await startMember()
-  // The shell between ends at once, so `sleep` becomes a child of the first process, and dies as one.
-  const script = '(sleep 0.3 &) ; (sleep 0.3 &) ; echo begun; exec sleep 1000'
-  const words = [NODE, MUSTER, '--endpoints', member.url, 'env', '/', '--', 'sh', '-c', script]
-  const child = startChild('unshare', [...AS_FIRST, ...words], { group: true })
-  await child.untilOutput(/^begun$/m)
-  const first = firstOf(child) ?? Number.NaN
-  await eventually('nothing but the command to be left', () => {
-    const children = childrenOf(first)
-    return children.length === 1 && children[0]?.state !== 'Z'
-  })
-  process.kill(first, 'SIGTERM')
-  await child.exited
-})
+test.skipIf(!hasNamespaces)(
+  'the CLI reaps orphaned processes when running as PID 1 (skipped without unshare)',
+  async () => {
+    const member = await startMember()
+    // The shell between ends at once, so `sleep` becomes a child of the first process, and dies as one.
+    const script = '(sleep 0.3 &) ; (sleep 0.3 &) ; echo begun; exec sleep 1000'
+    const words = [NODE, MUSTER, '--endpoints', member.url, 'env', '/', '--', 'sh', '-c', script]
+    const child = startChild('unshare', [...AS_FIRST, ...words], { group: true })
+    await child.untilOutput(/^begun$/m)
+    const first = firstOf(child) ?? Number.NaN
+    await eventually('nothing but the command to be left', () => {
+      const children = childrenOf(first)
+      return children.length === 1 && children[0]?.state !== 'Z'
+    })
+    process.kill(first, 'SIGTERM')
+    await child.exited
+  },
+)

@@ -1,4 +1,4 @@
-/** `muster run` and services that run elsewhere, as the program and the operator see them. */
+/** Tests `muster run` and the registration of external services, from the point of view of the program and the operator. */
 import { expect, test } from 'vitest'
 import { register } from '../../../src/agents/register/register.ts'
 import { clusterOfFile } from '../../support/cluster.ts'
@@ -6,7 +6,7 @@ import { startRunRig } from '../../support/run-rig.ts'
 
 const cluster = clusterOfFile({ members: 1 })
 
-test('a program starts and stops only while unlisted, survives a fatal change, and gets one signal from Ctrl-C', async () => {
+test('a program is out of the catalog while it starts or stops, recovers from a bad change, and gets one TERM on Ctrl-C', async () => {
   const rig = await startRunRig(cluster(), 'shop')
   const copy = await rig.copy()
   await rig.passing(1)
@@ -21,7 +21,7 @@ test('a program starts and stops only while unlisted, survives a fatal change, a
   expect(await rig.instances()).toEqual([])
 })
 
-test('a crash stays visible with its status, until it expires or is removed', async () => {
+test('a crashed instance stays in the catalog as critical, with its exit status, until it is deregistered', async () => {
   const rig = await startRunRig(cluster(), 'crashing')
   const copy = await rig.copy('--id a')
   await rig.passing(1)
@@ -34,7 +34,7 @@ test('a crash stays visible with its status, until it expires or is removed', as
   expect(await rig.instances()).toEqual([])
 })
 
-test('hosts that are registered from one machine at the same moment all stay, and one keeps the default id', async () => {
+test('concurrent registrations of several hosts from one machine all succeed, and exactly one gets the default id', async () => {
   const { client, instances } = await startRunRig(cluster(), 'db')
   const hosts = ['10.0.0.7', '10.0.0.8', '10.0.0.9']
   const all = await Promise.all(hosts.map((host) => register(client, { name: 'db', port: 5432, host })))
@@ -46,7 +46,7 @@ test('hosts that are registered from one machine at the same moment all stay, an
   expect(await instances()).toEqual([])
 })
 
-test("the machine's own address takes the default id, and the living instance that had it moves", async () => {
+test("an instance at the machine's own address takes the default id, and the previous holder gets a new id", async () => {
   const { client, instances } = await startRunRig(cluster(), 'cloned')
   const first = await register(client, { name: 'cloned', port: 80, host: '192.0.2.77' })
   const { id } = (await register(client, { name: 'cloned', port: 80 })).status

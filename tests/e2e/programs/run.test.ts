@@ -1,4 +1,4 @@
-/** `muster run` where it meets templates, scripts, drains, other supervisors and a store that is away. */
+/** Tests `muster run` with templates, start scripts, drains, other supervisors and an unavailable store. */
 import { writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { clusterOfFile, startCluster } from '../../support/cluster.ts'
@@ -17,7 +17,7 @@ async function stop(copy) {
 }
 
 test.each(['outside', 'inside'])(
-  'with register %s of env, a restart and a stop drain first and signal once',
+  'with register running %s env, a restart or stop drains the instance first and sends one signal',
   async (name) => {
     const rig = await startRunRig(cluster(), name)
     const lines = [
@@ -43,7 +43,7 @@ test.each([
   ['plain', 'SERVER; true'],
   ['forwarding', "trap 'kill $!; wait' TERM; SERVER & wait"],
   ['careless', 'trap exit TERM; SERVER & wait'],
-])('behind a %s script, the server gets one signal', async (name, script) => {
+])('a server behind a %s start script receives exactly one stop signal', async (name, script) => {
   const rig = await startRunRig(cluster(), name)
   writeFileSync(`${rig.folder}/start`, script.replace('SERVER', WITNESS))
   const copy = await rig.copy('', 'sh start')
@@ -52,7 +52,7 @@ test.each([
   await rig.saw(copy, 'start one unlisted, TERM unlisted')
 })
 
-test('neither a crashed script nor a killed muster leaves a server behind', async () => {
+test('no server process is left running when its start script crashes or muster is killed', async () => {
   const rig = await startRunRig(cluster(), 'orphans')
   // `exited` waits for all who share the output.
   expect((await (await rig.copy('', "sh -c 'sleep 600 & exit 4'")).exited).code).toBe(4)
@@ -62,7 +62,7 @@ test('neither a crashed script nor a killed muster leaves a server behind', asyn
   expect((await copy.exited).signal).toBe('SIGKILL')
 })
 
-test('a rollout waits while the other copy is drained, and says so', async () => {
+test('a rollout does not restart the last healthy instance while the other is drained, and reports the wait', async () => {
   const rig = await startRunRig(cluster(), 'pair')
   const [a, b] = [await rig.copy('--id a --name a'), await rig.copy('--id b --name b')]
   await rig.passing(2)
@@ -75,7 +75,7 @@ test('a rollout waits while the other copy is drained, and says so', async () =>
   await rig.saw(a, RESTARTED)
 })
 
-test('a worker is not listed, and takes turns with a copy of 1.3.0', async () => {
+test('a worker without a port is not registered, and shares a rollout group with a 1.3.0 agent', async () => {
   const rig = await startRunRig(cluster(), 'worker')
   const old = rig.start(`${await released('muster')} env /config/worker --group worker --settle 1s -- ${WITNESS}`)
   await old.untilOutput(/start/)
@@ -87,7 +87,7 @@ test('a worker is not listed, and takes turns with a copy of 1.3.0', async () =>
   expect(await rig.instances()).toEqual([])
 })
 
-test('files and variables change with one restart, and a file that its check refuses causes none', async () => {
+test('a change to both files and variables causes one restart, and a file that fails check_cmd causes none', async () => {
   const rig = await startRunRig(cluster(), 'files')
   const folder = await confd('/config/files', '{{getv "/value"}}', 'check_cmd = "! grep wrong {{.src}}"')
   const copy = await rig.copy(`--confdir ${folder}`, `env FILE=${folder}/out ${WITNESS}`)
@@ -99,7 +99,7 @@ test('files and variables change with one restart, and a file that its check ref
   await rig.saw(copy, 'start one one unlisted, TERM unlisted, start two two unlisted')
 })
 
-test("the output of a failed check is in the agent's log, and neither in the catalog nor in the rollout", async () => {
+test("a failed check's output goes to the agent's log, but not to the catalog or the rollout state", async () => {
   const rig = await startRunRig(cluster(), 'loud')
   const copy = await rig.copy("--check 'cmd:echo Zq9; exit 3' --start-timeout 100ms")
   await rig.rollout(/unhealthy: the health check failed: exit status 3/)
@@ -109,7 +109,7 @@ test("the output of a failed check is in the agent's log, and neither in the cat
     expect(JSON.stringify(await rig.client.get(top, { recursive: true }))).not.toContain('Zq9')
 })
 
-test('--reload-signal is sent for a file, and a key that no file has still restarts the program', async () => {
+test('--reload-signal is sent when a file changes, but a key that no template uses still restarts the program', async () => {
   const rig = await startRunRig(cluster(), 'reloading')
   const folder = await confd('/config/reloading', '{{getv "/value"}}')
   const copy = await rig.copy(`--confdir ${folder} --reload-signal HUP`, `env FILE=${folder}/out ${WITNESS}`)
@@ -120,7 +120,7 @@ test('--reload-signal is sent for a file, and a key that no file has still resta
   await rig.saw(copy, 'start one one unlisted, HUP two, TERM unlisted, start two two unlisted')
 })
 
-test('without the store the program runs on, stops, starts from the cache, and is listed later', async () => {
+test('with the store down, a program keeps running, can restart from the cache, and registers once the store is back', async () => {
   const own = await startCluster({ members: 1 })
   const rig = await startRunRig(own, 'away')
   const flags = '--id a --cache-dir cache --shutdown-timeout 300ms'
@@ -140,7 +140,7 @@ test('without the store the program runs on, stops, starts from the cache, and i
   await rig.saw(second, 'start one alone, TERM unlisted, start two unlisted')
 })
 
-test('a program never starts without a prefix that was named, and a collision stops the rollout', async () => {
+test('the program waits for a missing --config prefix, and a variable name collision stops the rollout', async () => {
   const rig = await startRunRig(cluster(), 'late')
   const copy = await rig.copy('--config /config/late/env')
   await copy.untilOutput(/not started yet: \/config\/late\/env does not exist/)
@@ -153,7 +153,7 @@ test('a program never starts without a prefix that was named, and a collision st
   await rig.saw(copy, 'start two unlisted')
 })
 
-test('mistakes are told before anything starts', async () => {
+test('invalid run, register and deregister commands fail with a specific error message', async () => {
   const { run, copy, passing } = await startRunRig(cluster(), 'wrong')
   await copy('--id a')
   await passing(1)

@@ -1,4 +1,7 @@
-/** Three copies of `muster run` behind Traefik and nginx, which retry nothing. The cluster has TLS and tokens, and its leader dies in every step. */
+/**
+ * Tests three `muster run` instances behind Traefik and nginx, with retries disabled. The cluster uses TLS and tokens, and its leader is
+ * killed in every step.
+ */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
@@ -9,7 +12,7 @@ import { isInstalled } from '../../support/installed.ts'
 import { SteadyLoad } from '../../support/steady-load.ts'
 
 test.runIf(['traefik', 'nginx'].every(isInstalled))(
-  'no request fails during changes, a deploy and scaling',
+  'no request through Traefik or nginx fails during configuration changes, a deploy and scaling',
   { timeout: 480_000 },
   async () => {
     const cluster = await initCluster()

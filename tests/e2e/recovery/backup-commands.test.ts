@@ -1,4 +1,4 @@
-/** The commands around a snapshot: what they say when something is in the way, and etcdctl's `backup`. */
+/** Tests the error messages and safeguards of the snapshot commands, and the etcdctl-compatible `backup` command. */
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -17,7 +17,7 @@ async function switchUsersOn(url: string): Promise<void> {
   await curl('-X', 'PUT', `${url}/v2/auth/enable`)
 }
 
-test('copies do not mix up two clusters, and protected keys go into an open one only on request', async () => {
+test('export and backup never mix up two clusters, and importing protected keys without auth needs --allow-public', async () => {
   const source = await startMember()
   const target = await startMember()
   await put(source.url, '/a', 'value=1')
@@ -54,7 +54,7 @@ test('copies do not mix up two clusters, and protected keys go into an open one 
   expect(await readdir(join(folder, 'copy'))).toEqual([])
 })
 
-test('a schedule outlives a cluster that is away, and a folder keeps as many as it should', async () => {
+test('scheduled snapshots retry while the cluster is unreachable, and --keep removes old ones', async () => {
   const folder = join(await scratchDir(), 'backups')
   const nobody = `http://127.0.0.1:${await freePort()}`
   const failing = muster('snapshot', 'save', folder, '--every', '1s', '--endpoints', nobody)
@@ -73,7 +73,7 @@ test('a schedule outlives a cluster that is away, and a folder keeps as many as 
   expect(kept.length).toBeLessThanOrEqual(3)
 })
 
-test('--keep leaves the last snapshot of a former cluster, and says so also with --json', async () => {
+test('--keep retains the last snapshot of a previous cluster id, and reports that even with --json', async () => {
   const folder = await scratchDir()
   const { bytes } = await savedSnapshot(() => {})
   for (const wallMs of [0, 1000]) await writeFile(join(folder, snapshotName(wallMs)), bytes)
@@ -85,7 +85,7 @@ test('--keep leaves the last snapshot of a former cluster, and says so also with
   expect((await readdir(folder)).sort()).toEqual([former, expect.stringMatching(/^muster-2.*Z\.snap$/)])
 })
 
-test('a restore without a peer URL says where the member is listed, and its advice works', async () => {
+test('a restore without a peer URL warns about the default URL, and the suggested member update works', async () => {
   const folder = await scratchDir()
   const [file, dataDir] = [join(folder, 'x.snap'), join(folder, 'data')]
   const source = await startMember()
@@ -102,7 +102,7 @@ test('a restore without a peer URL says where the member is listed, and its advi
   expect(await curl(`${url}/v2/members`)).toContain(`"peerURLs":["${peer}"]`)
 })
 
-test('words and files that make no sense end with a sentence', async () => {
+test('snapshot commands report missing or damaged files and invalid arguments in one line', async () => {
   const folder = await scratchDir()
   const said = async (...words: readonly string[]) => {
     const { code, stderr } = await ended(muster('snapshot', ...words))
@@ -116,7 +116,7 @@ test('words and files that make no sense end with a sentence', async () => {
   expect(await said(...lacking)).toMatch(/^1 muster: couldn't find local name "m1"/)
 })
 
-test('backup makes a data directory on which musterd starts, as etcdctl does', async () => {
+test('backup creates a data directory that musterd can start from, like etcdctl backup', async () => {
   const member = await startMember()
   await put(member.url, '/a', 'value=1')
   const directory = join(await scratchDir(), 'today')

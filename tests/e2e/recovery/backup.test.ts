@@ -1,4 +1,4 @@
-/** A snapshot of a cluster that serves becomes a new cluster with the same tree, users and times to live. */
+/** Tests that a snapshot of a running cluster can be restored as a new cluster with the same keys, users and TTLs. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { NODE } from '../../support/child.ts'

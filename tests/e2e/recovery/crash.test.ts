@@ -1,9 +1,9 @@
 /**
- * Three real processes under a load of writes through all three: kill -9 of the leader, of a follower, of all at once.
+ * Tests three real processes under a write load through all three, with kill -9 of the leader, of a follower, and of all members at once.
  *
- * `E2E_ROUNDS` says how often. What is checked after each round: every acknowledged write is
- * there, with the index that it was acknowledged with; no write is there twice; all members agree; every watcher that
- * resumed by `waitIndex` saw every event once, in order.
+ * `E2E_ROUNDS` sets the number of rounds. After each round, the test checks that every acknowledged write is present with its acknowledged
+ * index, that no write was applied twice, that all members agree, and that every watcher that resumed with `waitIndex` saw every event once
+ * and in order.
  */
 
 import { describe, expect, test } from 'vitest'
@@ -87,9 +87,9 @@ async function stateOf(cluster: Cluster, member: MemberProcess): Promise<Readonl
   return new Map(files.map((file) => [file.key ?? '', `${file.value} at ${file.modifiedIndex}`]))
 }
 
-describe('a cluster that is killed in every way under load', () => {
+describe('kill -9 of the leader, a follower and all members under load', () => {
   test(
-    `loses no acknowledged write and no event, ${ROUNDS} rounds`,
+    `loses no acknowledged write and no watch event in ${ROUNDS} rounds`,
     async () => {
       const cluster = await startCluster()
       const [anyUrl = ''] = cluster.urls
@@ -161,7 +161,7 @@ describe('a cluster that is killed in every way under load', () => {
 /** A body of exactly what the API takes; etcd 3.4 accepts it, and then its member cannot start again. */
 const LARGE_VALUE = 'x'.repeat(10 * 1024 * 1024 - 'value='.length)
 
-test('a value as large as there can be is on all three members, and they start again with it', async () => {
+test('a value of the maximum size replicates to all three members, and they can restart with it', async () => {
   const cluster = await startCluster()
   const [url = ''] = cluster.urls
   expect((await cluster.client.put(url, '/large', { value: LARGE_VALUE })).status).toBe(201)

@@ -1,9 +1,10 @@
 /**
- * Random damage to one member's data, again and again on clusters of real processes that write: nothing acknowledged is ever lost,
- * nothing wrong is served, and the cluster gets well by `--damaged-data=rejoin` alone.
+ * Repeatedly corrupts one member's data at random, in clusters of real processes under writes. No acknowledged write is lost, no wrong
+ * value is served, and `--damaged-data=rejoin` alone repairs the cluster.
  *
- * Each case is the worst that a cluster of three must survive: one member was down while the two others acknowledged, then one of
- * those two has its data damaged, and both come back at once. `E2E_DAMAGES` says how many cases (100), `TEST_SEED` where they begin.
+ * Each case is the worst that a three-member cluster must survive: one member is down while the other two acknowledge writes, then the data
+ * of one of those two is corrupted, and both stopped members restart at once. `E2E_DAMAGES` sets the number of cases (default 100), and
+ * `TEST_SEED` the first seed.
  */
 
 import { expect, test } from 'vitest'
@@ -70,7 +71,7 @@ async function damageEach(seeds: readonly number[]): Promise<number> {
 }
 
 test(
-  `${CASES} times the data of a member are damaged, and nothing is lost`,
+  `no acknowledged write is lost in ${CASES} cases of random corruption of one member's data`,
   async () => {
     const seeds = Array.from({ length: CASES }, (_, at) => SEED + at)
     const lanes = Array.from({ length: Math.min(CLUSTERS, CASES) }, (_, lane) =>

@@ -1,4 +1,7 @@
-/** A member whose data were damaged, as real processes: it stops with a way on, or comes back by itself, and hands the damage to nobody. */
+/**
+ * Tests real members with damaged data. Such a member either exits with recovery instructions or rejoins automatically, and never spreads
+ * the damage.
+ */
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
@@ -48,8 +51,8 @@ function loadOn(cluster: ChangingCluster, members: readonly MemberProcess[]) {
   return { load, busy, isKept }
 }
 
-describe('a member of three whose data were damaged while it was down', () => {
-  test('comes back by itself under a new id while others write, and nothing is lost', async () => {
+describe('one of three members whose data was damaged while it was down', () => {
+  test('rejoins automatically under a new id while writes continue, and no write is lost', async () => {
     const { cluster, members } = await clusterOf(['m1', 'm2', 'm3'], [REJOIN])
     const [m1, m2, m3] = members
     const { busy, isKept } = loadOn(cluster, [m1, m2])
@@ -73,7 +76,7 @@ describe('a member of three whose data were damaged while it was down', () => {
     expect((await cluster.client.put(m3.url, '/k', { value: 'by m2 and m3' })).status).toBe(201)
   })
 
-  test('stops by default with one sentence that says how to go on, and the others do not notice', async () => {
+  test('exits by default with a one-line recovery hint, and causes no election', async () => {
     const { cluster, members } = await clusterOf(['m1', 'm2', 'm3'], [])
     const [m1, , m3] = members
     await m3.kill()
@@ -98,7 +101,7 @@ describe('a member of three whose data were damaged while it was down', () => {
     }
   })
 
-  test('comes back also when its database is gone, or its whole directory', async () => {
+  test('also rejoins when its database or its whole data directory is missing', async () => {
     const { cluster, members } = await clusterOf(['m1', 'm2', 'm3'], [REJOIN])
     const [m1, m2, m3] = members
     for (const gone of ['db', '.']) {
@@ -111,7 +114,7 @@ describe('a member of three whose data were damaged while it was down', () => {
     expect(await cluster.listed(m2)).toHaveLength(3)
   })
 
-  test('is killed at every step of its way back, and goes on from there', async () => {
+  test('resumes rejoining after being killed at each step', async () => {
     const { cluster, members } = await clusterOf(['m1', 'm2', 'm3'], [REJOIN])
     const [m1, , m3] = members
     for (let write = 0; write < 50; write++) await cluster.client.put(m1.url, `/k/${write}`, { value: write })
@@ -131,7 +134,7 @@ describe('a member of three whose data were damaged while it was down', () => {
     expect(await cluster.listed(m1)).toHaveLength(3)
   })
 
-  test('waits where the others are no majority, and changes nothing before they are', async () => {
+  test('waits without changing anything until the other members have a quorum', async () => {
     const { cluster, members } = await clusterOf(['m1', 'm2', 'm3'], [REJOIN])
     const [m1, m2, m3] = members
     const before = await cluster.listed(m1)
@@ -146,7 +149,7 @@ describe('a member of three whose data were damaged while it was down', () => {
     await cluster.untilEqual()
   })
 
-  test('comes back with certificates between members, and with users turned on', async () => {
+  test('rejoins when peer TLS and authentication are enabled', async () => {
     const folder = await scratchDir()
     const authority = new TestAuthority()
     const plans = await planMembers(['m1', 'm2', 'm3'], folder)
@@ -184,7 +187,7 @@ describe('a member of three whose data were damaged while it was down', () => {
   })
 })
 
-describe('damage that costs nothing', () => {
+describe('disk corruption that loses no data', () => {
   /** Three members that were stopped in order, so that their checkpoints hold all keys. */
   async function stoppedWithKeys(args: readonly string[]) {
     const { cluster, members } = await clusterOf(['m1', 'm2', 'm3'], args)
@@ -200,7 +203,7 @@ describe('damage that costs nothing', () => {
     return { cluster, members, values, expectKeys }
   }
 
-  test('under running members reaches neither a backup nor one that rejoins, and they mend it', async () => {
+  test('corruption on running members is repaired, and reaches neither a backup nor a rejoining member', async () => {
     // With so short a log, the one that rejoins needs a snapshot.
     const { cluster, members, values, expectKeys } = await stoppedWithKeys([REJOIN, '--snapshot-count=16'])
     const [m1, m2, m3] = members
@@ -228,7 +231,7 @@ describe('damage that costs nothing', () => {
     for (const { output } of [m1, m2]) expect(output).not.toMatch(/this member asks to rejoin/)
   })
 
-  test('in bytes that were never used stops nobody, though all three have it', async () => {
+  test('corruption in unused padding bytes on all three members does not prevent startup', async () => {
     const { cluster, members, expectKeys } = await stoppedWithKeys([])
     for (const { dataDir } of members.map(({ spec }) => spec)) {
       // Records and the places of the mark are filled up to whole sectors.

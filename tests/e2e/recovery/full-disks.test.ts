@@ -1,4 +1,7 @@
-/** What a cluster has accepted on small disks, each member can back up, receive as a snapshot, and restart with. Needs root. */
+/**
+ * Tests that on small disks each member can back up, receive as a snapshot, and restart with all the data that the cluster has accepted.
+ * Needs root.
+ */
 import { randomBytes } from 'node:crypto'
 import { cp, mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,7 @@
-/** A database whose process is killed at any moment, also while it opens, is never taken for damaged, and has every acknowledged write. */
+/**
+ * Tests that a database whose process is killed at any moment, including while it opens, is never reported as damaged and keeps every
+ * acknowledged write.
+ */
 
 import { setTimeout as wait } from 'node:timers/promises'
 import { expect, test } from 'vitest'
@@ -8,7 +11,9 @@ import { SEED, sized } from '../../support/search.ts'
 
 const ROUNDS = 12 * Number(process.env['E2E_ROUNDS'] ?? sized(1, 10))
 
-test('kill -9 after kill -9', { timeout: 60_000 + ROUNDS * 10_000 }, async () => {
+test('the database reopens with every acknowledged write after repeated kill -9 at random moments', {
+  timeout: 60_000 + ROUNDS * 10_000,
+}, async () => {
   const directory = await scratchDir()
   let acknowledged = '0'
   for (let round = 0; round < ROUNDS; round += 1) {

@@ -1,11 +1,11 @@
-/** A member whose data are lost comes back under the same name and cluster id: whoever followed it notices. */
+/** Tests that watching clients detect when a member loses its data and restarts with the same name and cluster id. */
 import { rm } from 'node:fs/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../../src/entry/client.ts'
 import { startCluster } from '../../support/cluster.ts'
 import type { MemberProcess } from '../../support/member-process.ts'
 
-test('followers of a store that came back without its data read everything again', async () => {
+test('watches, views and election observers resync when the store restarts without its data', async () => {
   const cluster = await startCluster({ members: 1 })
   const member = cluster.members[0] as MemberProcess
   const client = new MusterClient({ endpoints: [member.url] })

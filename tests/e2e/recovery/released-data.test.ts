@@ -1,4 +1,4 @@
-/** This release finds everything in the data directory, the snapshot, the export and the `muster init` folders of 1.3.0. */
+/** Tests that this release reads everything in a data directory, snapshot, export and `muster init` folders written by 1.3.0. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -105,11 +105,11 @@ async function expectEverythingIn(archive, prepare = 'true') {
   await expectKeys()
 }
 
-test('keys, TTLs, documents, users, tokens and history are read from the files that 1.3.0 writes now', async () => {
+test('reads keys, TTLs, documents, users, tokens and history from files freshly written by 1.3.0', async () => {
   await expectEverythingIn(await writeArchive(process.env['UPDATE_ARCHIVE']))
 })
 
-test('the same holds for its frozen files', async () => {
+test('reads keys, TTLs, documents, users, tokens and history from the checked-in 1.3.0 archive', async () => {
   // The member's certificates last a year.
   await expectEverythingIn(FROZEN, 'muster init --renew')
 })

@@ -1,4 +1,7 @@
-/** Another program leaves too little disk space to compact. Members refuse writes, stay up, and recover. Needs root. */
+/**
+ * Tests members when another program leaves too little disk space for compaction. The members reject writes, stay up, and recover. Needs
+ * root.
+ */
 import { createHash } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -180,7 +183,7 @@ test.skipIf(getuid?.() !== 0).for([...QUICK, ...sized([], [ONE_OF_THREE, ...swee
 )
 
 test.skipIf(getuid?.() !== 0)(
-  'one short member of three sends writers to the others, until its disk is freed',
+  'a member that is low on disk space rejects writes, so clients fail over until space is freed',
   async () => {
     const { cluster, members } = await startOnSmallDisks(3)
     const [short] = members

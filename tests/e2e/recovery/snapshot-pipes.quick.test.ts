@@ -1,11 +1,11 @@
-/** Snapshots go through pipes in both directions. */
+/** Tests that snapshots can be written to and read from pipes. */
 import { readdir } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { curl } from '../../support/curl.ts'
 import { shellFor } from '../../support/muster-shell.ts'
 import { ended, put, startMember } from '../../support/transfer-command.ts'
 
-test('standard output, named pipes and descriptors get the snapshot and nothing else, and stay what they are', async () => {
+test('snapshot save writes only the snapshot to stdout, a named pipe or a file descriptor, and keeps the pipe', async () => {
   const { url } = await startMember()
   await put(url, '/k', 'value=precious')
   const { folder, shell } = await shellFor(url)
@@ -24,7 +24,7 @@ test('standard output, named pipes and descriptors get the snapshot and nothing 
   expect((await readdir(folder)).sort()).toEqual(['data', 'one.snap', 'pipe', 'three.snap'])
 })
 
-test('what cannot be delivered or read fails, and says why', async () => {
+test('piped snapshot commands report a failed write, incompatible flags and invalid input', async () => {
   const { url } = await startMember()
   const { folder, shell } = await shellFor(url)
   for (const [commands, code, why] of [

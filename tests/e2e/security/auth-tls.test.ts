@@ -1,5 +1,6 @@
 /**
- * Names in client certificates as users, with a real process: musterd, and etcd where it is installed, which answers alike.
+ * Tests authentication by the common name of a client certificate, against a real musterd process and, where it is installed, against etcd,
+ * which responds the same way.
  */
 
 import { join } from 'node:path'
@@ -58,11 +59,11 @@ async function start(program: (typeof PROGRAMS)[number], args: readonly string[]
   return ask
 }
 
-describe.each(PROGRAMS)('$name', (program) => {
+describe.each(PROGRAMS)('$name with TLS', (program) => {
   describe.skipIf(!program.installed)(
-    `is told by certificates (skipped where ${program.name} is not installed)`,
+    `client certificate authentication (skipped where ${program.name} is not installed)`,
     () => {
-      test('who asks, with --client-cert-auth', async () => {
+      test("with --client-cert-auth, the certificate's common name identifies the user", async () => {
         const ask = await start(program, ['--client-cert-auth'])
         expect(await ask('al', '/v2/keys/al', '-XPUT', '-d', 'value=1')).toMatch(/ 201$/)
         expect(await ask('al', '/v2/keys/open')).toMatch(/ 401$/)
@@ -76,7 +77,7 @@ describe.each(PROGRAMS)('$name', (program) => {
         expect(await ask('al', '/v2/keys/al', '-u', 'al:wrong')).toMatch(/ 401$/)
       })
 
-      test('no more than that they are good, with --trusted-ca-file alone', async () => {
+      test('with only --trusted-ca-file, a valid certificate does not identify a user', async () => {
         const ask = await start(program, [])
         expect(await ask('al', '/v2/keys/al')).toMatch(/ 401$/)
         expect(await ask('al', '/v2/keys/open')).toMatch(/ 404$/)
@@ -87,7 +88,7 @@ describe.each(PROGRAMS)('$name', (program) => {
   )
 })
 
-test('the author of a change is the user of a checked password, or else the name in the certificate', async () => {
+test("the author of a change is the password-authenticated user, or else the certificate's common name", async () => {
   const ask = await start(PROGRAMS[0], ['--client-cert-auth'])
   await ask('al', '/v2/keys/al', '-XPUT', '-d', 'value=1')
   await ask('al', '/v2/keys/al', '-XPUT', '-d', 'value=2', '-u', 'root:r')
@@ -97,7 +98,7 @@ test('the author of a change is the user of a checked password, or else the name
   expect([...history.matchAll(/"author":"(.*?)"/g)].map(([, name]) => name)).toEqual(['stranger', 'root', 'al'])
 })
 
-test('three members tell users by certificates, whoever of them was told of the users', async () => {
+test('all three members authenticate users by certificate, whichever member the users were created on', async () => {
   const folder = await scratchDir()
   const authority = new TestAuthority('authority')
   const side = await authority.writeSide(folder)

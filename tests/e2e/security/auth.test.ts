@@ -1,6 +1,6 @@
 /**
- * Auth with real processes: every command of etcdctl on one member; on three, what one is told all enforce, after restarts and
- * snapshots too.
+ * Tests auth with real processes: every etcdctl auth command on one member, and on three members that a change made through one is enforced
+ * by all, including after restarts and snapshots.
  */
 import { execFile, execFileSync } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -99,7 +99,7 @@ describe.skipIf(missing !== undefined)(
   },
 )
 
-describe('three members', () => {
+describe('auth on three members', () => {
   /** root and al; al may /al/*, guests nothing. Told to the first member; auth is on at the second. */
   async function startGuarded(args: readonly string[] = []): Promise<Cluster> {
     const cluster = await startCluster({ args })
@@ -128,7 +128,7 @@ describe('three members', () => {
     expect(await ask(url, 'GET', '/v2/members')).toMatch(/^200/)
   }
 
-  test('enforce what one was told, and still do after all were killed', async () => {
+  test('all members enforce auth changes made through any one of them, even after all are killed', async () => {
     const cluster = await startGuarded()
     for (const url of cluster.urls) await expectEnforced(url)
     await cluster.untilEqual()
@@ -137,7 +137,7 @@ describe('three members', () => {
     for (const url of cluster.urls) await expectEnforced(url)
   })
 
-  test('one that was down while auth was set up learns of it by a snapshot', async () => {
+  test('a member that was down while auth was set up enforces it after installing a snapshot', async () => {
     const cluster = await startCluster({ args: ['--snapshot-count', '200'] })
     const [late] = await cluster.followers()
     if (late === undefined) throw new Error('there are three members')
@@ -161,7 +161,7 @@ describe('three members', () => {
     await cluster.untilEqual()
   })
 
-  test('lose no grant of many that are made through all of them at once', async () => {
+  test('concurrent role grants through all members are all applied', async () => {
     const cluster = await startGuarded()
     const roles = Array.from({ length: 12 }, (_, at) => `r${at}`)
     const answers = await Promise.all(
@@ -182,7 +182,7 @@ describe('three members', () => {
     expect(answers.filter((answer) => !answer?.startsWith('200'))).toEqual([])
   })
 
-  test('judge local reads without a majority, and change nothing', async () => {
+  test('without a quorum, a member still authorizes local reads but rejects auth changes', async () => {
     const cluster = await startGuarded()
     await cluster.untilEqual()
     const [kept, ...others] = cluster.members

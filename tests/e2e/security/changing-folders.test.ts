@@ -1,4 +1,7 @@
-/** `muster init` changes a cluster while it serves: its members, its CAs, and from plain to secure. */
+/**
+ * Tests that `muster init` reconfigures a running cluster: changing its members, replacing its CAs, and moving from plain HTTP to TLS with
+ * authentication.
+ */
 import { X509Certificate } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
@@ -19,7 +22,7 @@ const EC = 'ec -pkeyopt ec_paramgen_curve:P-384'
 const opens = async ({ peerPort }, pem) =>
   (await visit(peerPort, { cert: pem, key: pem, rejectUnauthorized: false })).body !== ''
 
-test('a member moves, is removed and comes back, and its old certificates open nothing', async () => {
+test('a member can be moved, removed and re-added, after which its old certificates are rejected', async () => {
   const { run, read, refusal, describe, startMembers, healthy, seats } = await initCluster()
   const [, , c] = await startMembers()
   const [first, moved] = [read('muster-cluster/c/peer.pem'), await seatOf('c')]
@@ -50,7 +53,7 @@ test('a member moves, is removed and comes back, and its old certificates open n
   ])
 })
 
-test("the CAs are replaced by a company's intermediates while clients write, and no step can be skipped", async () => {
+test('the CAs can be replaced with external intermediate CAs while clients write, and no step can be skipped', async () => {
   const { run, read, refusal, start, startMembers, healthy, connect, seats } = await initCluster()
   const copy = 'cp -a muster-cluster/c .'
   const [a] = await startMembers(['a', 'b'])
@@ -91,7 +94,7 @@ test("the CAs are replaced by a company's intermediates while clients write, and
   ])
 })
 
-test('a CA that cannot sign changes no folder', async () => {
+test("init --renew fails without changing the member's folder if the CA cannot sign valid certificates", async () => {
   const { run, refusal } = await initCluster(['a'])
   const before = await run('cksum muster-cluster/a/*')
   for (const [words, reason] of [
@@ -108,7 +111,7 @@ test('a CA that cannot sign changes no folder', async () => {
   expect(await run('cksum muster-cluster/a/*')).toBe(before)
 })
 
-test('a member warns of its CA in time, and loads no certificate of a CA that it does not know', async () => {
+test('a member warns before its CA expires, and does not load a certificate signed by an unknown CA', async () => {
   const { run, read, path, refusal, startMembers, healthy, seats } = await initCluster(['a'])
   const ca = await issue({
     curve: 'P-256',
@@ -138,7 +141,7 @@ test('a member warns of its CA in time, and loads no certificate of a CA that it
 })
 
 test.runIf(isEtcdInstalled())(
-  'a cluster that was taken over from etcd becomes secure while clients write',
+  'a cluster migrated from etcd can switch to TLS and authentication while clients write',
   async () => {
     const { etcds, cluster } = await startEtcdCluster()
     const { run, refusal, describe, startMembers, healthy, connect } = await initCluster([])

@@ -3,7 +3,7 @@ import { eventually } from '../../support/eventually.ts'
 import { initCluster, stop } from '../../support/init-cluster.ts'
 import { commandBlocks } from '../../support/page-blocks.ts'
 
-test('every role that we ship or document can do its job and no more', async () => {
+test('each built-in or documented role allows exactly the requests that it needs', async () => {
   const { run, startMembers, connect } = await initCluster(['a'])
   await startMembers()
   const patroni = commandBlocks('docs/patroni.md')[0]
@@ -43,7 +43,7 @@ test('every role that we ship or document can do its job and no more', async () 
     expect(await run(`muster --connection ${user}.json ${words}`)).toContain(output)
 })
 
-test('a service with a nested name is told why it is refused, until it is removed', async () => {
+test('a service with a nested name gets the reason for each access denial, and loses its token when removed', async () => {
   const { run, refusal, startMembers } = await initCluster(['a'])
   await startMembers()
   await run(
@@ -68,7 +68,7 @@ test('a service with a nested name is told why it is refused, until it is remove
   expect(await run('muster service list --json; muster ls /services/production')).toBe('/services/production/api\n')
 })
 
-test('the status warns of a token that expires soon, and stays healthy', async () => {
+test('status warns about a token that expires soon, but still reports the cluster as healthy', async () => {
   const { run, start, startMembers } = await initCluster(['a'])
   const [member] = await startMembers()
   await run('muster service add shop --ttl 30d; muster service add other --ttl 90d --out other.json')

@@ -1,4 +1,4 @@
-/** `muster init` makes the folders agree with the description. */
+/** Tests that `muster init` updates the generated folders to match the cluster description in cluster.yaml. */
 
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
@@ -8,7 +8,7 @@ import { fileBlocks } from '../../support/page-blocks.ts'
 
 const FILES = 'find muster-cluster -type f ! -name cluster.yaml | sort | xargs cksum'
 
-test("the manual's description reaches options, certificates and connection files, and a second run changes nothing", async () => {
+test("init applies the manual's cluster.yaml to options, certificates and connection files, and is idempotent", async () => {
   const { run, read, describe, refusal, seats } = await initCluster(['a'])
   // The page's names are not ours to dial.
   const init = `muster init --endpoints ${seats[0].url}`
@@ -43,6 +43,6 @@ test.each([
   ['members: { a: { host: x }, b: { host: x } }', 'has this host and port already'],
   ['members: { a: { host: x } }\nplain: no', 'plain: expected true or false'],
   ['members: { a: { host: x } }\nendpoints: http://x:1', 'endpoints[0]: expected https'],
-])('%j is refused', (text, message) => {
+])('rejects the invalid cluster description %j', (text, message) => {
   expect(() => parseDescription(text)).toThrow(message)
 })

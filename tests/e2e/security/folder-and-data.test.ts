@@ -16,7 +16,7 @@ async function loneData({ start, run }, directory, commands = 'true') {
   await member.exited
 }
 
-test('an empty lone member gives way, and one with a key is neither started nor restored over', async () => {
+test('an init folder replaces an empty single-member data directory, but refuses to start or restore over one with keys', async () => {
   const site = await initCluster()
   const { run, refusal, startMembers } = site
   await loneData(site, 'muster-cluster/a/data')
@@ -34,7 +34,7 @@ test('an empty lone member gives way, and one with a key is neither started nor 
   )
 })
 
-test('a cluster that grew from one is founded once, and restored as one with the present token', async () => {
+test('a cluster grown from one member cannot bootstrap twice, and a restore keeps the current root token valid', async () => {
   const { run, refusal, startMembers, healthy } = await initCluster(['a'])
   const members = await startMembers()
   await run(
@@ -69,7 +69,7 @@ test.for([
     true,
   ],
   ['with users, on its own data', 'muster service add shop', false],
-])('a plain cluster %s, is closed to guests', async ([, commands, isRestored]) => {
+])('guests lose access when an insecure cluster moves to an init folder (%s)', async ([, commands, isRestored]) => {
   const site = await initCluster(['a'])
   const { run, refusal, startMembers, connect } = site
   await loneData(

@@ -1,4 +1,4 @@
-/** `muster init`, and the commands that give access to its cluster. */
+/** Tests `muster init` and the commands that grant access to the cluster that it creates. */
 
 import { X509Certificate } from 'node:crypto'
 import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs'
@@ -12,7 +12,7 @@ import { visit } from '../../support/tls-rig.ts'
 
 const DAY_MS = 86_400_000
 
-test('guests have nothing from the first request, though only a majority has started', async () => {
+test('guests are denied from the very first request, even when only a majority of members has started', async () => {
   const { seats, startMembers, connect, run } = await initCluster()
   const guest = connect(undefined, { auth: undefined, syncMs: 0 })
   const statuses = new Set()
@@ -29,7 +29,7 @@ test('guests have nothing from the first request, though only a majority has sta
   expect(await run('muster ls /; muster token list | wc -l')).toBe('2\n')
 })
 
-test('keys are private, a second run overwrites nothing, and the peer port takes only members', async () => {
+test('init makes secrets owner-only, never overwrites them, and limits the peer port to peer certificates', async () => {
   const { seats, startMembers, attempt, read, path, run } = await initCluster(['a'])
   const files = readdirSync(path('muster-cluster'), { recursive: true }).map((name) => `muster-cluster/${name}`)
   const secrets = files.filter(
@@ -74,7 +74,7 @@ test.for([
   expect((await attempt('ls other')).code).not.toBe(0)
 })
 
-test('the status warns before a certificate expires, and a renewal ends that without a restart', async () => {
+test('status warns before a certificate expires, and init --renew clears the warning without a restart', async () => {
   const { seats, startMembers, attempt, read, path, run } = await initCluster(['a'])
   const ca = { cert: read('muster-cluster/admin/ca.pem'), key: read('muster-cluster/admin/ca-key.pem') }
   const life = { fromMs: Date.now() - 350 * DAY_MS, toMs: Date.now() + 15 * DAY_MS }
@@ -91,7 +91,7 @@ test('the status warns before a certificate expires, and a renewal ends that wit
   expect(serial).toBe(new X509Certificate(read('muster-cluster/a/server.pem')).serialNumber.toLowerCase())
 })
 
-test('a member is added, and its folder works elsewhere and beside the defaults of the image', async () => {
+test("init --add creates a member folder that works when moved and with the container image's default variables", async () => {
   const { startMembers, run, start, path, attempt, connect } = await initCluster()
   const members = await startMembers(undefined, '--log-level error')
   const seat = await seatOf('d')
@@ -106,7 +106,7 @@ test('a member is added, and its folder works elsewhere and beside the defaults 
   expect(members.map(({ stderr }) => stderr).join()).toMatch(/audit=member.added by=root .*peerURLs=/)
 })
 
-test('every agent works with what `service add` gives, and follows a new token', async () => {
+test('every agent works with the connection file from `service add`, and picks up a rotated token', async () => {
   const { startMembers, run, start, attempt, connect, read } = await initCluster(['a'])
   await startMembers()
   await run(
@@ -154,7 +154,7 @@ test('every agent works with what `service add` gives, and follows a new token',
   expect(agents.map(({ exit }) => exit)).toEqual(agents.map(() => undefined))
 })
 
-test('the tool picks its login by a rule, and protects what exists', async () => {
+test('the CLI picks credentials by precedence, and refuses to overwrite unrelated files or existing users', async () => {
   const { startMembers, run, attempt, seats, read } = await initCluster(['a'])
   await startMembers()
   await run('muster user add ann:old; muster token add ann > ann.token; muster set /k v; echo precious > notes')
@@ -199,7 +199,7 @@ test('the tool picks its login by a rule, and protects what exists', async () =>
   )
 })
 
-test.runIf(isInstalled('etcdctl'))('etcdctl and clients of Consul take a token', async () => {
+test.runIf(isInstalled('etcdctl'))('etcdctl and Consul clients can authenticate with a token', async () => {
   const { startMembers, run, seats } = await initCluster(['a'])
   await startMembers()
   const token = (await run('muster service add shop')).trim()
@@ -212,7 +212,7 @@ test.runIf(isInstalled('etcdctl'))('etcdctl and clients of Consul take a token',
     expect(await run(`curl -fsS --noproxy '*' --cacert ${ca} ${login} ${url}/v1/catalog/services`)).toContain('"shop"')
 })
 
-test('a hundred machines rotate their tokens at once, through all members', async () => {
+test('100 tokens can be created and revoked concurrently through all members', async () => {
   const { startMembers, run, seats } = await initCluster(['a', 'b', 'c'])
   await startMembers()
   const token = (await run('muster token add root')).trim()

@@ -1,4 +1,4 @@
-/** Nobody knows the password of root any more: whoever owns the data directory of a member gets back in, on one member and on three. */
+/** Tests resetting a lost root password with write access to a member's data directory, on one member and on three. */
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -27,7 +27,7 @@ async function statusFor(url: string, password: string): Promise<number> {
 
 const LOG = /root has a new password: somebody who may write to the data directory of this member asked for it/g
 
-test('of one member: while it runs, and while it is stopped', async () => {
+test("`user passwd --data-dir` resets root's password on a running or a stopped member", async () => {
   const cluster = await startCluster({ members: 1 })
   const [member] = cluster.members
   if (member === undefined) throw new Error('one member was planned')
@@ -57,7 +57,7 @@ test('of one member: while it runs, and while it is stopped', async () => {
   expect(member.output.match(LOG)).toHaveLength(2)
 })
 
-test('of three members: asked for on one of them, it counts on all', async () => {
+test('a root password reset on one of three members applies to all of them', async () => {
   const cluster = await startCluster({ members: 3 })
   const [asked] = await cluster.followers()
   if (asked === undefined) throw new Error('nobody follows')
@@ -73,7 +73,7 @@ test('of three members: asked for on one of them, it counts on all', async () =>
   await cluster.untilEqual()
 })
 
-test('it is for root, and for a directory that holds data', async () => {
+test('`user passwd --data-dir` rejects non-root users, a directory without member data, and an empty password', async () => {
   const { members } = await startCluster({ members: 1 })
   const dataDir = members[0]?.spec.dataDir ?? ''
   for (const [words, sentence] of [

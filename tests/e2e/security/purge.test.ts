@@ -1,4 +1,7 @@
-/** A purged secret leaves the history, later backups and the files of every member, whatever that member was doing. */
+/**
+ * Tests that a purged secret is removed from the history, from later backups and from every member's files, whatever state that member was
+ * in.
+ */
 
 import { randomBytes } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -41,7 +44,7 @@ async function expectGone(cluster, secret) {
   }
 }
 
-test('a secret goes from wherever it was: saved or not, overwritten, in a transaction, in a removed directory', async () => {
+test('a purge erases a secret from memory and disk, including overwritten values, transactions and deleted directories', async () => {
   const cluster = await startCluster({ args: ['--event-history', '20'] })
   await using client = new MusterClient({ endpoints: cluster.urls })
   const secret = newSecret()
@@ -82,7 +85,7 @@ test('a secret goes from wherever it was: saved or not, overwritten, in a transa
   expect((await client.history('/app/db/password', { quorum: true })).events[0].node.value).toBe('later')
 })
 
-test('it goes from a member that was killed at once, and from one that was away and needs a snapshot', async () => {
+test('a purge completes on members killed right after it, and on a member that was down and needs a snapshot', async () => {
   const cluster = await startCluster()
   await using client = new MusterClient({ endpoints: cluster.urls })
   const purge = (key) => client.request('POST', '/muster/v1/purge', { body: { key } })

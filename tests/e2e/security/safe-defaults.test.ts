@@ -1,5 +1,6 @@
 /**
- * Every command of the tool, with its defaults: at a stale member, with a surplus argument, and in a cluster that holds a secret and hostile text.
+ * Runs every CLI command with its defaults: against a stale member, with an extra argument, and in a cluster that holds a secret and
+ * malicious text.
  */
 import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
@@ -223,14 +224,16 @@ async function everythingIn(url: string): Promise<string> {
   return (await Promise.all(['export?path=/', 'history?key=/', ...hidden].map(read))).join()
 }
 
-test('the table has every command', () => {
+test('the table of test commands covers every CLI command', () => {
   const lines = TABLE.map(([line]) => `${line.replace(/^--debug /, '')} `)
   expect(LEAVES.map(({ name }) => name).filter((name) => !lines.some((line) => line.startsWith(`${name} `)))).toEqual(
     [],
   )
 })
 
-test('in a pipe, no command shows or stores a secret that it was not asked for', { timeout: HUGE_MS }, async () => {
+test('with piped output, no command prints or stores a secret unless the value was requested', {
+  timeout: HUGE_MS,
+}, async () => {
   await runTable(false, (line, output, shows) => {
     expect.soft(output, line).not.toContain(PRIVATE)
     expect.soft(output.includes(STORED), `${line}\n${output}`).toBe(shows)
@@ -238,7 +241,7 @@ test('in a pipe, no command shows or stores a secret that it was not asked for',
   })
 })
 
-test('on a terminal, no command passes on a control character, or prints a command that would run one of its names', {
+test('on a terminal, no command prints stored control characters or suggests a command with an unquoted name', {
   timeout: HUGE_MS,
 }, async () => {
   let seen = 0
@@ -251,7 +254,7 @@ test('on a terminal, no command passes on a control character, or prints a comma
   expect(seen).toBeGreaterThan(25)
 })
 
-test('a surplus argument fails every command before it does anything', { timeout: HUGE_MS }, async () => {
+test('every command rejects an extra argument before it changes anything', { timeout: HUGE_MS }, async () => {
   const [url] = (await startCluster({ members: 1 })).urls
   const index = async () => (await fetch(`${url}/v2/keys/`)).headers.get('x-etcd-index')
   const before = await index()
@@ -269,7 +272,9 @@ test('a surplus argument fails every command before it does anything', { timeout
   expect(await index()).toBe(before)
 })
 
-test('at a stale member no command succeeds, unless it finds a fresh one', { timeout: HUGE_MS }, async () => {
+test('commands fail against a stale member unless they can fail over to an up-to-date one', {
+  timeout: HUGE_MS,
+}, async () => {
   const { cluster, wire } = await startSeveredCluster()
   const [fresh, , stale] = cluster.urls
   await plant(fresh)

@@ -1,4 +1,4 @@
-/** TLS with real processes: clusters, tools, rotation under load, mistakes at the start. */
+/** Tests TLS with real processes: clusters, command-line clients, certificate rotation under load, and configuration errors at startup. */
 
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -68,8 +68,8 @@ async function startMembers(folder: string, authority: TestAuthority, count: num
   return members
 }
 
-describe('three members with certificates on every connection', () => {
-  test('serve those who show one, and refuse and name those who do not', async () => {
+describe('a cluster with mutual TLS on every connection', () => {
+  test('serves clients that present a certificate, and rejects and logs clients that do not', async () => {
     const folder = await scratchDir()
     const authority = new TestAuthority()
     const members = await startMembers(folder, authority, 3)
@@ -95,7 +95,7 @@ describe('three members with certificates on every connection', () => {
     expect(health.stdout).toMatch(/^healthy: https:/)
   })
 
-  test.skipIf(ETCDCTL === undefined)('serve etcdctl (skipped where it is not installed)', async () => {
+  test.skipIf(ETCDCTL === undefined)('serves etcdctl (skipped where it is not installed)', async () => {
     const folder = await scratchDir()
     const authority = new TestAuthority()
     const [one] = (await startMembers(folder, authority, 1)) as [SecureMember]
@@ -111,7 +111,7 @@ describe('three members with certificates on every connection', () => {
     expect(await etcdctl('cluster-health')).toContain('cluster is healthy')
   })
 
-  test('get new certificates under load, and no request on a new connection fails', async () => {
+  test('reloads rotated certificates under load without failing any request on a new connection', async () => {
     const folder = await scratchDir()
     const authority = new TestAuthority()
     const members = await startMembers(folder, authority, 3)
@@ -161,7 +161,7 @@ describe('three members with certificates on every connection', () => {
   })
 })
 
-test('members reach each other over certificates of their own making, and http stands beside https', async () => {
+test('members connect with self-signed --auto-tls certificates, and serve http and https side by side', async () => {
   const folder = await scratchDir()
   const plans = []
   for (const name of ['m1', 'm2', 'm3']) {
@@ -195,7 +195,7 @@ test('members reach each other over certificates of their own making, and http s
   expect(health.stdout).toMatch(/^healthy: https:/)
 })
 
-describe('a start that cannot be ends with one sentence and status 1', () => {
+describe('TLS configuration errors at startup', () => {
   async function failedStart(
     words: (folder: string) => readonly string[],
   ): Promise<{ readonly code: number | null; readonly stderr: string; readonly folder: string; readonly url: string }> {
@@ -207,7 +207,7 @@ describe('a start that cannot be ends with one sentence and status 1', () => {
     return { code, stderr: child.stderr, folder, url }
   }
 
-  test('an https URL without a certificate', async () => {
+  test('exits with 1 if an https client URL has no certificate', async () => {
     const { code, stderr, url } = await failedStart(() => [])
     expect(code).toBe(1)
     expect(stderr).toContain(
@@ -215,7 +215,7 @@ describe('a start that cannot be ends with one sentence and status 1', () => {
     )
   })
 
-  test('an https URL for metrics without a certificate', async () => {
+  test('exits with 1 if an https metrics URL has no certificate', async () => {
     const folder = await scratchDir()
     const urls = { client: `http://127.0.0.1:${await freePort()}`, peer: `http://127.0.0.1:${await freePort()}` }
     const metrics = `https://127.0.0.1:${await freePort()}`
@@ -226,7 +226,7 @@ describe('a start that cannot be ends with one sentence and status 1', () => {
     )
   })
 
-  test('a file that does not exist', async () => {
+  test('exits with 1 if the certificate file does not exist', async () => {
     const { code, stderr, folder } = await failedStart((own) => [
       ...['--cert-file', join(own, 'c.pem'), '--key-file', join(own, 'k.pem')],
     ])
@@ -234,7 +234,7 @@ describe('a start that cannot be ends with one sentence and status 1', () => {
     expect(stderr).toBe(`musterd: ${join(folder, 'c.pem')} (--cert-file) does not exist (MUSTER_TLS_FILE)\n`)
   })
 
-  test('a key that does not fit', async () => {
+  test('exits with 1 if the key does not match the certificate', async () => {
     const authority = new TestAuthority()
     const other = await scratchDir()
     await writePair(other, { cert: authority.issue().cert, key: authority.issue().key })
@@ -248,7 +248,7 @@ describe('a start that cannot be ends with one sentence and status 1', () => {
   })
 })
 
-test('an expired certificate is named in the log when the member starts', async () => {
+test('a member logs an expired certificate at startup', async () => {
   const folder = await scratchDir()
   const authority = new TestAuthority()
   const files = await authority.writeSide(folder, { validToMs: -60_000 })

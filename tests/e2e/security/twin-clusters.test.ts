@@ -1,6 +1,7 @@
 /**
- * Two clusters with one id, one CA and one root token. What production's members advertise leads to staging from here, and clients are given a
- * published port of production. Whatever they run, staging gets no login and no write.
+ * Tests two clusters, production and staging, that share a cluster id, a CA and a root token. From the test's network, production's
+ * advertised URLs lead to staging, and clients are given a published port of production. No command may send credentials or writes to
+ * staging.
  */
 import { once } from 'node:events'
 import { readFile, rm, writeFile } from 'node:fs/promises'
@@ -200,56 +201,65 @@ async function muster(words) {
   return { code: (await child.exited).code, output: child.stdout + child.stderr }
 }
 
-test('the two clusters have the same id', async () => {
+test('the production and staging clusters share a cluster id but have different incarnation ids', async () => {
   const [ours, theirs] = [await production.client.status(), await staging.client.status()]
   expect(ours.clusterId).toBe(theirs.clusterId)
   expect(ours.founding).not.toBe(theirs.founding)
 })
 
-test('every command is listed here', async () => {
+test('the command lists in this test cover every CLI command', async () => {
   const listed = [...COMMANDS, ...Object.keys(FAILING), ...Object.keys(AGENTS), ...WITHOUT_MEMBERS]
   const all = (await fullProgram()).commands.map((command) => command.name())
   expect(new Set(listed.map((words) => words.split(' ')[0]))).toEqual(new Set(all))
 })
 
-test.for(COMMANDS)('muster %s', async (words) => {
+test.for(COMMANDS)('muster %s succeeds and never uses another cluster with the same id', async (words) => {
   const { code, output } = await muster(words)
   expect(code, output).toBe(0)
   expect(output).not.toContain('staging')
 })
 
-test.for(Object.entries(FAILING))('muster %s', async ([words, reason]) => {
-  expect((await muster(words)).output).toMatch(reason)
-})
+test.for(Object.entries(FAILING))(
+  'muster %s fails for its own reason and never uses another cluster with the same id',
+  async ([words, reason]) => {
+    expect((await muster(words)).output).toMatch(reason)
+  },
+)
 
-test('muster get asks the twin once, and says why it does not use it', async () => {
+test('muster get probes the other cluster with the same id only once, and prints why it does not use it', async () => {
   expect((await muster('get /config/web/db')).output).toMatch(REFUSED)
   expect(received).toHaveLength(1)
 })
 
-test.for(Object.keys(AGENTS))('muster %s stays with production during an outage', async (name) => {
-  const { file, outage } = await publishedPort()
-  const env = { MUSTER_CONNECTION: file, MUSTER_RUNTIME_DIR: await scratchDir() }
-  const agent = startChild(NODE, [MUSTER, name, ...(await AGENTS[name]()).map(String)], { env, group: true })
-  // Agents try an advertised URL as soon as they learn of it. The two watches do so only in the outage.
-  if (!name.endsWith('watch')) await agent.untilOutput(REFUSED)
-  else
-    await eventually('its first event', () =>
-      production.client.set('/config/tick', 'tock').then(() => agent.stdout !== ''),
-    )
-  agent.mayFail()
-  await outage(() => !agent.running)
-  await agent.untilOutput(REFUSED)
-})
+test.for(Object.keys(AGENTS))(
+  'muster %s does not fail over to another cluster with the same id during an outage',
+  async (name) => {
+    const { file, outage } = await publishedPort()
+    const env = { MUSTER_CONNECTION: file, MUSTER_RUNTIME_DIR: await scratchDir() }
+    const agent = startChild(NODE, [MUSTER, name, ...(await AGENTS[name]()).map(String)], { env, group: true })
+    // Agents try an advertised URL as soon as they learn of it. The two watches do so only in the outage.
+    if (!name.endsWith('watch')) await agent.untilOutput(REFUSED)
+    else
+      await eventually('its first event', () =>
+        production.client.set('/config/tick', 'tock').then(() => agent.stdout !== ''),
+      )
+    agent.mayFail()
+    await outage(() => !agent.running)
+    await agent.untilOutput(REFUSED)
+  },
+)
 
-test.for([undefined, 10])('the library stays with production during an outage (syncMs: %s)', async (syncMs) => {
-  const { url, outage } = await publishedPort()
-  await using client = new MusterClient({ endpoints: [url], ...credentials, syncMs })
-  const [, advertised] = await client.sync()
-  const refused = { code: 'MUSTER_CLIENT_OTHER_CLUSTER', definite: true }
-  await expect(client.set('/a', '1', { endpoint: advertised })).rejects.toMatchObject(refused)
-  await Promise.all([outage(), expect(client.add('/a', '1')).rejects.toThrow()])
-})
+test.for([undefined, 10])(
+  'the client library does not fail over to another cluster with the same id (syncMs: %s)',
+  async (syncMs) => {
+    const { url, outage } = await publishedPort()
+    await using client = new MusterClient({ endpoints: [url], ...credentials, syncMs })
+    const [, advertised] = await client.sync()
+    const refused = { code: 'MUSTER_CLIENT_OTHER_CLUSTER', definite: true }
+    await expect(client.set('/a', '1', { endpoint: advertised })).rejects.toMatchObject(refused)
+    await Promise.all([outage(), expect(client.add('/a', '1')).rejects.toThrow()])
+  },
+)
 
 async function startProxy(dataDir, ...flags) {
   const url = `http://127.0.0.1:${await freePort()}`
@@ -267,7 +277,7 @@ async function startProxy(dataDir, ...flags) {
   return { proxy, ask: (init) => fetch(`${url}/v2/keys/config/web/db`, init) }
 }
 
-test('a proxy with a connection file serves production, and nothing during an outage', async () => {
+test('a proxy with a connection file forwards only to its own cluster, and returns errors during an outage', async () => {
   const { file, outage } = await publishedPort()
   const { proxy, ask } = await startProxy(await scratchDir(), '--proxy-connection', file)
   expect((await (await ask()).json()).node.value).toBe('prod')
@@ -276,7 +286,7 @@ test('a proxy with a connection file serves production, and nothing during an ou
   await proxy.untilOutput(REFUSED)
 })
 
-test('a proxy that knows only advertised URLs refuses, and saves the founding for its next start', async () => {
+test("a proxy returns 502 if the advertised URLs lead to another cluster, and saves its cluster's incarnation id", async () => {
   const dataDir = await scratchDir()
   const { trustedCaFile } = await authority.writeSide(await scratchDir())
   const { proxy, ask } = await startProxy(

@@ -1,4 +1,4 @@
-/** Consul's API on real members: for the npm package `consul`, across a failover, and beside the real Consul. */
+/** Tests the Consul API on real members: with the `consul` npm package, across a failover, and against the real Consul. */
 import Consul from 'consul'
 import { expect, onTestFinished, test } from 'vitest'
 import type { ServiceInstance } from '../../../src/catalog/record.ts'
@@ -21,7 +21,7 @@ async function startOne(): Promise<string> {
   return server.url
 }
 
-test('the npm package lists and watches services', async () => {
+test('the consul npm package lists and watches services', async () => {
   const url = await startOne()
   const consul = new Consul({ host: '127.0.0.1', port: Number(new URL(url).port) })
   await announce([url], 'web', 'a', { tags: ['v2'] })
@@ -43,7 +43,7 @@ test('the npm package lists and watches services', async () => {
   await expect.poll(() => seen).toEqual(['a', 'a c'])
 })
 
-test('an index of the leader waits at the others, through heartbeats and the death of that leader', async () => {
+test("a blocking query on a follower with the leader's index ignores renewals and survives the leader's crash", async () => {
   const cluster = await startCluster()
   const leader = await cluster.leader()
   const others = (await cluster.followers()).map(({ url }) => url)
@@ -70,7 +70,7 @@ function shapeOf(value: unknown, path = ''): readonly string[] {
 }
 
 test.skipIf(!isInstalled('consul'))(
-  'answers have the shapes and statuses of the real Consul (skipped without it)',
+  'responses have the same fields and status codes as the real Consul (skipped without it)',
   async () => {
     const [theirs, ours] = [await startConsul(), await startOne()]
     for (const [id, status] of [

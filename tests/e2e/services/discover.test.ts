@@ -1,4 +1,4 @@
-/** `muster discover` and `muster ambassador` as people run them, beside `muster register` and a real member. */
+/** Tests `muster discover` and `muster ambassador` as users run them, with registered instances and a real member. */
 import { connect, createServer, type Server } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
@@ -38,7 +38,7 @@ async function heard(port: number): Promise<string | undefined> {
   }
 }
 
-test('muster discover prints a table, variables and JSON, and its status tells whether there is anybody', async () => {
+test('muster discover prints a table, shell variables or JSON, and exits with 4 if there are no instances', async () => {
   const { client, start } = await rig()
   const nobody = start('discover', 'shop')
   expect((await nobody.exited).code).toBe(4)
@@ -69,7 +69,7 @@ test('muster discover prints a table, variables and JSON, and its status tells w
   ])
 })
 
-test('muster discover --follow prints a line for each change, and ends with status 0 when it is told to', async () => {
+test('muster discover --follow prints a line for each change, and exits with 0 on SIGTERM', async () => {
   const { client, start } = await rig()
   const following = start('discover', 'tail', '--follow', '-o', 'json')
   await following.untilOutput(/"instances":\[\].*\n/)
@@ -82,7 +82,7 @@ test('muster discover --follow prints a line for each change, and ends with stat
   expect((await following.exited).code).toBe(0)
 })
 
-test('muster ambassador: two services at fixed addresses, through added, killed and drained instances, and with the store away', async () => {
+test('muster ambassador keeps routing two services as instances are added, killed or drained, or the store is down', async () => {
   const { client, start } = await rig()
   const [a, b, db] = [await saying('a'), await saying('b'), await saying('db')]
   const ambassador = start('ambassador', 'amb=127.0.0.1:0', 'db=127.0.0.1:0', '--status-addr', ':0')

@@ -1,7 +1,7 @@
 /**
- * `muster dns` and `musterd --listen-dns` as processes, asked by `dig`, by the C library and by Node.js; and the page about them.
+ * Tests `muster dns` and `musterd --listen-dns` as processes, queried by `dig`, the C library and Node.js. It also verifies docs/dns.md.
  *
- * What needs `dig` or namespaces is skipped without them; `.ci/run` has both.
+ * Tests that need `dig` or namespaces are skipped without them; `.ci/run` has both.
  */
 import { spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
@@ -23,7 +23,7 @@ const hasNamespaces = spawnSync('unshare', ['-rnm', 'ip', 'link', 'set', 'lo', '
 
 const portIn = (output: string): number => Number(ANSWERING.exec(output)?.[1])
 
-test.skipIf(!hasDig)('the page about names is true (skipped without dig)', async () => {
+test.skipIf(!hasDig)('the commands in docs/dns.md print the documented output (skipped without dig)', async () => {
   const [serve = '', ask = '', ...more] = commandBlocks('docs/dns.md')
   expect(more, 'run the new block here').toEqual([])
   if (serve === '' || ask === '') throw new Error('the page has two blocks')
@@ -45,7 +45,7 @@ test.skipIf(!hasDig)('the page about names is true (skipped without dig)', async
 })
 
 describe('a member with --listen-dns', () => {
-  test('answers for its own store, also when it has lost the others', async () => {
+  test('answers DNS queries from its local store, even after the other members are killed', async () => {
     const cluster = await startCluster({ members: 3, args: ['--listen-dns', '127.0.0.1:0', '--dns-domain', 'consul'] })
     const [first, ...others] = cluster.members
     if (first === undefined) throw new Error('there is no member')
@@ -58,7 +58,7 @@ describe('a member with --listen-dns', () => {
     expect(await found()).toBe('10.0.0.5')
   })
 
-  test('says what is wrong with its words, and ends', async () => {
+  test('exits with 1 and an error message if the address is invalid', async () => {
     const folder = await scratchDir()
     const child = startChild(NODE, [MUSTERD, '--data-dir', folder, '--listen-dns', 'here'])
     expect((await child.exited).code).toBe(1)
@@ -66,7 +66,7 @@ describe('a member with --listen-dns', () => {
   })
 })
 
-test('muster dns waits for the store, and ends when it is told to', async () => {
+test('muster dns returns SERVFAIL while the store is unreachable, and exits with 0 on SIGTERM', async () => {
   const folder = await scratchDir()
   const child = startMuster(folder, [`http://127.0.0.1:${await freePort()}`], ['dns', '--listen', '127.0.0.1:0'])
   await child.untilOutput(ANSWERING)
@@ -75,25 +75,28 @@ test('muster dns waits for the store, and ends when it is told to', async () => 
   expect(await child.exited).toEqual({ code: 0, signal: null })
 })
 
-test.skipIf(!hasNamespaces)('the C library finds services by it (skipped without unshare and ip)', async () => {
-  const folder = await scratchDir()
-  const resolvConf = join(folder, 'resolv.conf')
-  await writeFile(resolvConf, 'nameserver 127.0.0.1\nsearch service.muster\noptions timeout:1 attempts:5\n')
-  const script = [
-    // Without another address than 127.0.0.1 the library has no use for addresses.
-    'ip link set lo up && ip address add 10.9.9.9/32 dev lo',
-    `mount --bind ${resolvConf} /etc/resolv.conf`,
-    `${quoted(NODE, MUSTERD)} --data-dir ${folder}/data & member=$!`,
-    `${quoted(NODE, MUSTER)} dns & names=$!`,
-    `until ${quoted(NODE, MUSTER)} set /services/web/a 10.0.0.5:80; do sleep 0.1; done`,
-    // More than UDP carries: it asks again over TCP.
-    `${quoted(NODE)} -e 'for (let at = 0; at < 100; at += 1) await fetch("http://127.0.0.1:2379/v2/keys/services/crowd/" + at, { method: "PUT", body: new URLSearchParams({ value: "10.1.0." + at + ":80" }) })' --input-type=module`,
-    'for i in $(seq 100); do getent ahostsv4 crowd | grep -qF 10.1.0.99 && break; sleep 0.1; done',
-    'getent ahostsv4 web | grep STREAM',
-    'getent ahostsv4 crowd.service.muster | grep -c STREAM',
-    'kill $member $names; wait $member $names',
-  ]
-  const child = startChild('unshare', ['-rnm', 'sh', '-c', script.join('\n')], { cwd: folder, group: true })
-  await child.exited
-  expect(child.stdout, child.stderr).toMatch(/^10\.0\.0\.5 +STREAM web\.service\.muster\n100$/m)
-})
+test.skipIf(!hasNamespaces)(
+  "the C library's resolver finds services through muster dns (skipped without unshare and ip)",
+  async () => {
+    const folder = await scratchDir()
+    const resolvConf = join(folder, 'resolv.conf')
+    await writeFile(resolvConf, 'nameserver 127.0.0.1\nsearch service.muster\noptions timeout:1 attempts:5\n')
+    const script = [
+      // Without another address than 127.0.0.1 the library has no use for addresses.
+      'ip link set lo up && ip address add 10.9.9.9/32 dev lo',
+      `mount --bind ${resolvConf} /etc/resolv.conf`,
+      `${quoted(NODE, MUSTERD)} --data-dir ${folder}/data & member=$!`,
+      `${quoted(NODE, MUSTER)} dns & names=$!`,
+      `until ${quoted(NODE, MUSTER)} set /services/web/a 10.0.0.5:80; do sleep 0.1; done`,
+      // More than UDP carries: it asks again over TCP.
+      `${quoted(NODE)} -e 'for (let at = 0; at < 100; at += 1) await fetch("http://127.0.0.1:2379/v2/keys/services/crowd/" + at, { method: "PUT", body: new URLSearchParams({ value: "10.1.0." + at + ":80" }) })' --input-type=module`,
+      'for i in $(seq 100); do getent ahostsv4 crowd | grep -qF 10.1.0.99 && break; sleep 0.1; done',
+      'getent ahostsv4 web | grep STREAM',
+      'getent ahostsv4 crowd.service.muster | grep -c STREAM',
+      'kill $member $names; wait $member $names',
+    ]
+    const child = startChild('unshare', ['-rnm', 'sh', '-c', script.join('\n')], { cwd: folder, group: true })
+    await child.exited
+    expect(child.stdout, child.stderr).toMatch(/^10\.0\.0\.5 +STREAM web\.service\.muster\n100$/m)
+  },
+)

@@ -1,4 +1,4 @@
-/** Seeing and steering instances from another machine: reasons, `muster discover`, `muster drain`. */
+/** Tests inspecting and controlling instances from another machine: status reasons, `muster discover` and `muster drain`. */
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import { expect, onTestFinished, test } from 'vitest'
@@ -26,7 +26,7 @@ async function machines() {
   }
 }
 
-test('a drain from elsewhere has its reason, outlives the agent, and ends from either side', async () => {
+test('a remote drain records its reason, survives an agent restart, and can be undone remotely or locally', async () => {
   const { client, start, here, elsewhere } = await machines()
   await using _ = client
   const register = 'register web --host 127.0.0.1 --port 80 --id one'
@@ -61,7 +61,7 @@ test('a drain from elsewhere has its reason, outlives the agent, and ends from e
   })
 })
 
-test('a drain that hears of the lost address before the new record waits for the record', async () => {
+test('drain waits for the updated instance record when the address deletion event arrives first', async () => {
   await using client = new MusterClient({ endpoints: cluster().urls })
   const record = { host: '10.0.0.2', port: 80, ttl: 30 }
   await client.set('/services/late/_meta/one', JSON.stringify(record))
@@ -92,7 +92,7 @@ test('a drain that hears of the lost address before the new record waits for the
   expect([(await drain.exited).code, drain.stdout]).toEqual([0, 'one: draining\n'])
 })
 
-test('a drain that nobody would follow is refused, or said to be waiting', async () => {
+test('drain fails for an ambiguous, unknown or agentless instance, and times out if the agent does not react', async () => {
   const { client, elsewhere } = await machines()
   await using _ = client
   await client.set('/services/db/bare', '10.0.0.1:80')
@@ -111,7 +111,7 @@ test('a drain that nobody would follow is refused, or said to be waiting', async
   expect((await client.get('/services/db/_drain')).node.nodes).toMatchObject([{ key: '/services/db/_drain/dead' }])
 })
 
-test('a check that has never passed says why everywhere, without its secrets; discover counts, filters and explains', async () => {
+test("a failing check's reason is reported without its secrets, and discover counts and filters instances", async () => {
   const { client, start, here, elsewhere } = await machines()
   await using _ = client
   const address = `127.0.0.1:${await freePort()}`
@@ -150,7 +150,7 @@ test('a check that has never passed says why everywhere, without its secrets; di
   })
 })
 
-test('a program that cannot be started is never announced', async () => {
+test('a program that fails to start is never registered', async () => {
   const { client, start } = await machines()
   await using _ = client
   expect((await start('register ghost --prefix /ghosts --port 80 -- /no/such/program').exited).code).toBe(127)

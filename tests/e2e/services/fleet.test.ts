@@ -1,4 +1,4 @@
-/** What an agent costs a cluster: its requests, its connections, and at which member they are. */
+/** Tests the load that an agent puts on a cluster: its requests, its connections, and which member they go to. */
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
@@ -70,7 +70,7 @@ async function startAgent({ folder }, { url, caFile }, count, more = []) {
   )
 }
 
-test('an agent with 200 instances holds two connections, and renews them all with one request and one entry', async () => {
+test('an agent with 200 instances holds two connections, and renews them all with one request and one log entry', async () => {
   const cluster = await startCluster({ members: 1 })
   const front = await startFront(cluster)
   await startAgent(cluster, front, 200, ['--ttl', '6', '--resync', '1'])
@@ -85,7 +85,7 @@ test('an agent with 200 instances holds two connections, and renews them all wit
   expect(new Set((await listed()).map(({ modifiedIndex }) => modifiedIndex)).size).toBe(1)
 })
 
-test("the benchmark's simulated agent sends what the real one sends", async () => {
+test("the benchmark's simulated agent sends the same requests as the real agent", async () => {
   const cluster = await startCluster({ members: 1 })
   const real = await startFront(cluster)
   await startAgent(cluster, real, 10)
@@ -118,7 +118,7 @@ test("the benchmark's simulated agent sends what the real one sends", async () =
   expect(streamOf(simulated)).toBe(streamOf(real))
 }, 180_000)
 
-test('lean clients go back to their own members after a rolling restart, and take their streams along', async () => {
+test('clients with `lean: true` move their requests and streams back to their original member after a rolling restart', async () => {
   const cluster = await startCluster()
   await connect({ endpoints: cluster.urls }).set('/k', 'v', { ttl: 600 })
   const clients = Array.from({ length: 30 }, () => {
@@ -147,7 +147,7 @@ test('lean clients go back to their own members after a rolling restart, and tak
   await eventually('all are back', async () => expect(await places()).toEqual(before) ?? true, 90_000)
 })
 
-test('an acknowledged renewal outlives its leader and a restart of all members', async () => {
+test('an acknowledged renewal survives a leader crash and a restart of all members', async () => {
   const cluster = await startCluster()
   const client = connect({ endpoints: cluster.urls })
   await client.set('/k', 'v', { ttl: 3 })

@@ -1,9 +1,9 @@
-/** An agent and a watcher whose member is frozen, on a cluster with TLS and tokens. */
+/** Tests an agent and a watcher whose member is frozen, in a cluster with TLS and tokens. */
 import { expect, test } from 'vitest'
 import { eventually, NEVER_MS } from '../../support/eventually.ts'
 import { initCluster } from '../../support/init-cluster.ts'
 
-test('the agent deregisters at another member, and the watcher hears of it there', async () => {
+test('when their member freezes, an agent deregisters through another member and a watcher still gets the event', async () => {
   const { seats, startMembers, healthy, connect, start } = await initCluster()
   const members = await startMembers()
   await healthy()

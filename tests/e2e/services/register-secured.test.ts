@@ -1,4 +1,4 @@
-/** `muster register` where members speak TLS and ask who somebody is. */
+/** Tests `muster register` against a member with TLS and authentication. */
 
 import { join } from 'node:path'
 import { expect, onTestFailed, test } from 'vitest'
@@ -14,7 +14,7 @@ import { scratchDir, startChild } from '../../support/scratch.ts'
 const USER = '{"user":"agent","password":"a","roles":["agent"]}'
 const KV = '{"kv":{"read":["/services/*"],"write":["/services/*"]}}'
 
-test('over TLS an agent announces what its user may, tells what it may not, and takes it all back', async () => {
+test('over TLS, register writes the keys its user may write, logs the denied ones, and deregisters on exit', async () => {
   const folder = await scratchDir()
   const { certFile, keyFile, trustedCaFile } = await new TestAuthority('authority').writeSide(folder)
   const url = `https://127.0.0.1:${await freePort()}`

@@ -1,4 +1,4 @@
-/** `muster register` as people run it: beside a command, alone, from a file, told to drain, killed. */
+/** Tests `muster register` as users run it: wrapping a command, standalone, from a file, drained, and killed. */
 import { readFile, writeFile } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -49,7 +49,7 @@ test('SIGTERM removes an instance, long before its TTL', async () => {
   expect(await read('/services/term/_meta/a')).toBeUndefined()
 })
 
-test('kill -9 leaves it to the TTL, and not a second more', async () => {
+test('after kill -9 of the agent, the instance expires with its TTL', async () => {
   const { start, read, client } = await rig()
   const ttl = 3
   const agent = start('register', 'kill', '--port', '8080', '--id', 'a', '--ttl', String(ttl), '--ttl-refresh', '1')
@@ -59,7 +59,7 @@ test('kill -9 leaves it to the TTL, and not a second more', async () => {
   await eventually('it is gone', async () => (await read('/services/kill/a')) === undefined)
 })
 
-test('a new agent takes over what the old one left without removing it', async () => {
+test('a new agent takes over an instance that the old one left with --no-deregister-on-exit', async () => {
   const { start, read } = await rig()
   const words = ['register', 'over', '--port', '8080', '--id', 'a', '--no-deregister-on-exit']
   const old = start(...words)
@@ -71,7 +71,7 @@ test('a new agent takes over what the old one left without removing it', async (
   await eventually('the new one', async () => (await read('/services/over/_meta/a'))?.includes('"tags":["new"]'))
 })
 
-test('a new agent that is started first is left alone by the old one, which had the same id and address', async () => {
+test('an old agent that exits does not deregister a newer agent with the same id and address', async () => {
   const { start, read } = await rig()
   const words = ['register', 'first', '--port', '8080', '--host', '10.0.0.5', '--id', 'a']
   const old = start(...words)
@@ -86,7 +86,7 @@ test('a new agent that is started first is left alone by the old one, which had 
   expect(await record()).toContain('"tags":["new"]')
 })
 
-test('alone: USR1 compares with the store, USR2 tells what is known, as do a file and an address for metrics', async () => {
+test('a standalone agent resyncs on SIGUSR1, and reports its state on SIGUSR2, in a status file and over HTTP', async () => {
   const { start, read, client, folder } = await rig()
   const file = join(folder, 'status.json')
   const port = await freePort()
@@ -109,7 +109,7 @@ test('alone: USR1 compares with the store, USR2 tells what is known, as do a fil
   expect((await agent.exited).code).toBe(0)
 })
 
-test('beside a command: it gets its environment, and its status is ours', async () => {
+test("a wrapped command gets the service's environment variables, and the agent exits with its exit code", async () => {
   const { start, read } = await rig()
   const mayEnd = join(await scratchDir(), 'may-end')
   const code = `process.stdout.write(process.env.MUSTER_SERVICE_ID + "\\n")
@@ -122,7 +122,7 @@ test('beside a command: it gets its environment, and its status is ours', async 
   expect(await read('/services/beside/a')).toBeUndefined()
 })
 
-test('beside a command: nobody is sent to it any more when it is told to end', async () => {
+test('the instance is deregistered before the wrapped command receives SIGTERM', async () => {
   const { start, read } = await rig()
   // The command asks the store, when SIGTERM reaches it, whether it is still announced.
   const url = `${cluster().urls[0]}/v2/keys/services/order/a?quorum=true`
@@ -136,7 +136,7 @@ test('beside a command: nobody is sent to it any more when it is told to end', a
   expect(agent.stdout).toContain('announced: 404')
 })
 
-test('beside a command: its signals are its own, and a command that is not there is told', async () => {
+test('signals are forwarded to the wrapped command, and a missing command exits with 127', async () => {
   const { start } = await rig()
   const code = `setInterval(() => {}, 1000); process.on('SIGUSR2', () => process.exit(9)); console.log('up')`
   const agent = start('register', 'signals', '--port', '8080', '--', process.execPath, '-e', code)
@@ -147,7 +147,7 @@ test('beside a command: its signals are its own, and a command that is not there
   expect((await none.exited).code).toBe(127)
 })
 
-test('only while its check passes it has an address; its record says why', async () => {
+test("an instance's address is published only while its health check passes", async () => {
   const { start, read } = await rig()
   let status = 500
   const server: Server = createServer((_, response) => response.writeHead(status).end())
@@ -174,7 +174,7 @@ test("a failed check's output goes to the log and not to the store, and --once t
   expect(record).not.toContain('Zq9')
 })
 
-test('a check or its timing beside --file is refused, and so is a resync without an agent', async () => {
+test('check options are rejected with --file, and `agent resync` fails when no agent is running', async () => {
   const { start, run } = await rig()
   for (const [option, value] of [
     ['--check', 'tcp'],
@@ -184,7 +184,7 @@ test('a check or its timing beside --file is refused, and so is a resync without
   expect((await start('agent', 'resync').exited).code).toBe(1)
 })
 
-test('drained and given back through the agent of this machine', async () => {
+test('`muster agent drain` and `undrain` remove and restore an instance through the local agent', async () => {
   const { start, run, read } = await rig()
   start('register', 'drained', '--port', '8080', '--id', 'a')
   await eventually('the address', () => read('/services/drained/a'))
@@ -197,7 +197,7 @@ test('drained and given back through the agent of this machine', async () => {
   await expect(run('agent', 'drain', 'nobody')).rejects.toThrow(/MUSTER_REGISTER_NO_AGENT/)
 })
 
-test('a file of services is read again on SIGHUP, and a broken one changes nothing', async () => {
+test('the services file is reloaded on SIGHUP, and an invalid file changes nothing', async () => {
   const { start, read, folder } = await rig()
   const file = join(folder, 'services.yaml')
   const services = (...ports: readonly number[]): string =>
@@ -216,7 +216,7 @@ test('a file of services is read again on SIGHUP, and a broken one changes nothi
   expect(await read('/services/file/i2')).toBe('10.0.0.1:2')
 })
 
-test('wrong words are told before anything is started', async () => {
+test('register rejects invalid arguments before it starts anything', async () => {
   const { start } = await rig()
   const short = start('register', 'x', '--port', '80', '--ttl', '10', '--ttl-refresh', '5')
   expect((await short.exited).code).toBe(1)
@@ -227,7 +227,7 @@ test('wrong words are told before anything is started', async () => {
   expect(hidden.stderr).toContain('MUSTER_REGISTER_BAD_INSTANCE')
 })
 
-test('what would be written is shown without a store', async () => {
+test('--dry-run prints the keys that would be written, without a reachable store', async () => {
   const { folder } = await rig()
   const words = [
     'register',

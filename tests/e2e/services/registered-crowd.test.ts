@@ -1,6 +1,6 @@
 /**
- * 300 instances with heartbeats stay registered while the leader is killed and a member is cut off. The times are a third of the
- * defaults; `registered-crowd.long.test.ts` has those.
+ * Tests that 300 instances with heartbeats stay registered while the leader is killed and a member is partitioned. The TTL and heartbeat
+ * interval are about a third of the defaults; `registered-crowd.long.test.ts` uses the defaults.
  */
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
@@ -9,7 +9,7 @@ import { startCrowd } from '../../support/registered-crowd.ts'
 const COUNT = 300
 const TTL_S = 9
 
-test('no instance disappears while the leader is killed and a member is cut off; at the end all do', async () => {
+test('no instance expires while the leader is killed and a member is partitioned, and SIGTERM deregisters all', async () => {
   const crowd = await startCrowd(COUNT, TTL_S)
   await crowd.sufferFaults()
   expect(crowd.removals).toEqual([])

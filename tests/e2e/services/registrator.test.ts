@@ -1,4 +1,4 @@
-/** `muster registrator` with the old registrator's words, on an engine that a test plays. */
+/** Tests `muster registrator` with the original registrator's flags, against a fake container engine. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -29,7 +29,7 @@ async function rig() {
   }
 }
 
-test('old command lines work: containers come and go, what an earlier one left is removed', async () => {
+test("with the original registrator's flags, tracks containers as they start and stop, and removes stale entries", async () => {
   const { engine, client, registry, read, start } = await rig()
   await client.set('/old/web/h1:dead:80', '10.0.0.1:1')
   await client.set('/old/web/h2:other:80', '10.0.0.2:1')
@@ -88,7 +88,7 @@ async function removalOf(client: MusterClient, path: string, from: number): Prom
   return 0
 }
 
-test('a restart takes nobody away, and what has ended meanwhile goes', async () => {
+test('a restart keeps running containers registered, and removes containers that stopped in the meantime', async () => {
   const { engine, client, registry, read, start } = await rig()
   const check = 'SERVICE_CHECK_CMD=true'
   engine.run({ name: 'web', env: ['SERVICE_NAME=Web', check, 'SERVICE_CHECK_RISE=5'], ports: { '80/tcp': 32_768 } })
@@ -119,7 +119,7 @@ test('a restart takes nobody away, and what has ended meanwhile goes', async () 
   expect(new Set(seen)).toEqual(new Set(['set 10.0.0.5:32768']))
 })
 
-test('services of a file are announced beside the containers, and read again on SIGHUP', async () => {
+test('services from --file are registered alongside the containers, and reloaded on SIGHUP', async () => {
   const { engine, folder, registry, read, start } = await rig()
   engine.run({ name: 'beside', ports: { '80/tcp': 32_768 } })
   const file = join(folder, 'services.yaml')
@@ -136,7 +136,7 @@ test('services of a file are announced beside the containers, and read again on 
   expect(await read('/file/beside/h4:beside:80')).toBeDefined()
 })
 
-test('a second one under the same name is refused', async () => {
+test('a second registrator with the same host name exits with an error', async () => {
   const { registry, read, start } = await rig()
   const words = ['--hostname', 'twice', '--ttl', '3', `${registry}/services`]
   start(...words)
@@ -146,7 +146,7 @@ test('a second one under the same name is refused', async () => {
   expect(second.stderr).toContain('MUSTER_REGISTER_DUPLICATE_AGENT')
 })
 
-test('what would be written is shown, and one pass can be made', async () => {
+test('--dry-run prints the keys without writing them, and --once registers in a single pass', async () => {
   const { engine, registry, read, run } = await rig()
   engine.run({ name: 'once', ports: { '80/tcp': 9_000 } })
   const skydns = registry.replace('etcd:', 'skydns2:')
@@ -158,7 +158,7 @@ test('what would be written is shown, and one pass can be made', async () => {
   expect(await read('/once/h3:once:80')).toBe('10.0.0.5:9000')
 })
 
-test('the command waits for a HEALTHCHECK, and publishes only the variables that --env-attrs names', async () => {
+test('a container is critical while its HEALTHCHECK is starting, and only --env-attrs variables are published', async () => {
   const { engine, registry, read, start } = await rig()
   const env = ['SERVICE_PASSWORD=Zq9', 'SERVICE_REGION=eu']
   engine.run({ name: 'slow', env, health: 'starting', ports: { '80/tcp': 9_000 } })
@@ -173,7 +173,7 @@ test('the command waits for a HEALTHCHECK, and publishes only the variables that
   expect(record + agent.stderr).not.toContain('Zq9')
 })
 
-test('a dry run prints the others of a container of which the engine tells nonsense', async () => {
+test('--dry-run skips a container with an invalid engine response, prints the others, and exits with 1', async () => {
   const { engine, registry, start } = await rig()
   const odd = engine.run({ name: 'odd', ports: { '1/tcp': 1 } })
   engine.run({ name: 'web', ports: { '80/tcp': 9_000 } })
@@ -184,7 +184,7 @@ test('a dry run prints the others of a container of which the engine tells nonse
   expect(dry.stderr).toContain(`left out: container ${odd}: unexpected answer`)
 })
 
-test('wrong words are told', async () => {
+test('registrator rejects an unsupported registry URI and invalid flag values', async () => {
   const { start } = await rig()
   const consul = start('consul://127.0.0.1:8500')
   expect((await consul.exited).code).toBe(1)

@@ -1,4 +1,4 @@
-/** Changes that a page of another site asks for in a browser. The headers are those that browsers send. */
+/** Tests protection against cross-site write requests from a browser. The tests use the headers that browsers send. */
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import type { CorsOption } from '../../../src/http/access/cors.ts'
 import { startHttp } from '../../support/http-member.ts'
@@ -38,7 +38,7 @@ test.each([
     [CONSOLE, 'Origin: http://other.test', 'X-Forwarded-Host: db.test'],
   ],
   ['the header of the console, without an origin', [CONSOLE, 'Origin: null']],
-])('are refused: %s', async (_, headers) => {
+])('rejects a cross-origin write with 403: %s', async (_, headers) => {
   expect(await statusOf(headers)).toBe(403)
   expect(await statusOf(headers, 'PUT')).toBe(403)
   expect(await statusOf(headers, 'DELETE')).toBe(403)
@@ -55,18 +55,18 @@ test.each([
   ],
   ['the console behind two proxies', [CONSOLE, 'Origin: http://db.test:8080', 'X-Forwarded-Host: db.test, inner.test']],
   ['the console behind a proxy that says nothing', [CONSOLE, 'Origin: http://db.test:8080']],
-])('are made for %s', async (_, headers) => {
+])('accepts a write from %s', async (_, headers) => {
   expect(await statusOf(headers)).toBe(201)
 })
 
-test('are made for sites that --cors has, and reading was never refused', async () => {
+test('accepts cross-site writes only from origins in --cors, and does not block cross-site reads', async () => {
   const headers = ['Sec-Fetch-Site: cross-site', 'Origin: https://other.test']
   expect(await statusOf(headers, 'POST', ['https://other.test'])).toBe(201)
   expect(await statusOf(headers, 'POST', ['https://third.test'])).toBe(403)
   expect(await statusOf(headers, 'GET')).toBe(404)
 })
 
-test('the header of the console does not help a page that points its own name at the member', async () => {
+test('rejects a DNS rebinding request even if it has the X-Muster-Console header', async () => {
   const http = await startHttp({})
   onTestFinished(() => http.close())
   const lines = [

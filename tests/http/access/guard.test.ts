@@ -1,4 +1,4 @@
-/** Who is asking: headers, certificates, nobody. */
+/** Tests how the caller is identified: by the Authorization header, by a client certificate, or as a guest. */
 
 import type { IncomingMessage } from 'node:http'
 import { connect as connectTls } from 'node:tls'
@@ -66,7 +66,7 @@ function judge(guard: Guard, request: IncomingMessage, key: string): string | un
 }
 
 describe('a request without credentials', () => {
-  test('is made by the user that its verified certificate names, who has no guest rights', () => {
+  test("runs as the user named in its verified certificate, without the guest's permissions", () => {
     const guard = makeGuard()
     const { request } = makeRequest({ cn: 'al' })
     expect([judge(guard, request, '/al'), judge(guard, request, '/open')]).toEqual(['granted', 'refused'])
@@ -77,43 +77,43 @@ describe('a request without credentials', () => {
     ['its certificate has no name', { cn: undefined }],
     ['its certificate was not verified', { cn: 'al', authorized: false }],
     ['the header is empty and so is the name', { cn: '', header: '' }],
-  ])('is made by a guest when %s', (_why, shown) => {
+  ])('runs as a guest when %s', (_why, shown) => {
     const { request } = makeRequest(shown)
     expect(judge(makeGuard(), request, '/al')).toBe('refused')
     expect(judge(makeGuard(), request, '/open')).toBe('granted')
   })
 
-  test('is made by a guest where certificates do not name users, and the certificate is not looked at', () => {
+  test('runs as a guest when client certificate auth is off, and the certificate is not read', () => {
     const { request, looks } = makeRequest({ cn: 'al' })
     expect(judge(makeGuard(false), request, '/al')).toBe('refused')
     expect(looks.count).toBe(0)
   })
 
-  test('is made by a guest where there is no TLS', () => {
+  test('runs as a guest on a connection without TLS', () => {
     const request = { headers: {}, socket: { remoteAddress: '::1' } } as unknown as IncomingMessage
     expect([judge(makeGuard(), request, '/al'), judge(makeGuard(), request, '/open')]).toEqual(['refused', 'granted'])
   })
 })
 
-test('of several names in a certificate the last counts, as in etcd', () => {
+test('uses the last common name of a certificate that has several, as etcd does', () => {
   const { request } = makeRequest({ cn: ['root', 'al'] })
   expect(judge(makeGuard(), request, '/al')).toBe('granted')
   expect(judge(makeGuard(), request, '/other')).toBe('refused')
 })
 
-test('a certificate is looked at once for each connection', () => {
+test('reads the client certificate only once per connection', () => {
   const guard = makeGuard()
   const { request, looks } = makeRequest({ cn: 'al' })
   for (let count = 0; count < 3; count += 1) judge(guard, request, '/al')
   expect(looks.count).toBe(1)
 })
 
-test('credentials come before the certificate, also when they are none', () => {
+test('the Authorization header takes precedence over the certificate, even if the header is invalid', () => {
   const { request } = makeRequest({ cn: 'al', header: 'Bearer x' })
   expect(judge(makeGuard(), request, '/al')).toBe('refused')
 })
 
-test('administration is for the users of certificates too, and never for guests', () => {
+test('grants admin access to root identified by certificate, but not to other users or guests', () => {
   const guard = makeGuard()
   const admitted: (string | undefined)[] = []
   for (const cn of ['root', 'al', 'stranger', undefined]) {
@@ -125,7 +125,7 @@ test('administration is for the users of certificates too, and never for guests'
   expect(admitted).toEqual(['root'])
 })
 
-describe('over true TLS', () => {
+describe('client certificates over a real TLS connection', () => {
   const authority = new TestAuthority('boss')
 
   /** Status of `GET /v2/keys/KEY` by a client with a certificate of that name. */
@@ -148,7 +148,7 @@ describe('over true TLS', () => {
     return Number(server.addresses()[0]?.port)
   }
 
-  test('the name in the certificate is the user, and that of who issued it is not', async () => {
+  test("the user is the common name of the certificate's subject, not of its issuer", async () => {
     const port = await startSecure(true)
     expect(await ask(port, 'al', '/v2/keys/al')).toBe('404')
     expect(await ask(port, 'al', '/v2/keys/open')).toBe('401')
@@ -158,14 +158,14 @@ describe('over true TLS', () => {
     expect(await ask(port, 'root', '/v2/auth/users')).toBe('200')
   })
 
-  test('so it is for requests that have to be read again', async () => {
+  test('the certificate also identifies the user when a non-ASCII URL makes the server parse the request again', async () => {
     const port = await startSecure(true)
     expect(await ask(port, 'al', '/v2/keys/al?ä')).toBe('404')
     expect(await ask(port, 'al', '/v2/keys/open?ä')).toBe('401')
     expect(await ask(port, 'root', '/v2/auth/users?ä')).toBe('200')
   })
 
-  test('a name means nothing where certificates are only checked', async () => {
+  test('the common name is ignored when certificates are verified but not used for authentication', async () => {
     const port = await startSecure(false)
     expect(await ask(port, 'root', '/v2/auth/users')).toBe('401')
     expect(await ask(port, 'al', '/v2/keys/open')).toBe('404')

@@ -1,4 +1,4 @@
-/** `--host-whitelist`: under which names clients may ask. */
+/** Tests `--host-whitelist`, which limits the host names that clients may use. */
 import { type IncomingMessage, ServerResponse } from 'node:http'
 import { hostname } from 'node:os'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -11,7 +11,7 @@ async function ask(port: number, host: string, target = '/v2/keys/', headers: re
   return parseAnswer(await exchange(port, `${lines.join('\r\n')}\r\n\r\n`))
 }
 
-test('only names of the list get answers, whatever the path and the port', async () => {
+test('serves only hosts on the whitelist and returns 421 for others, on any path and port', async () => {
   const http = await startHttp({ hostWhitelist: ['a.example', '::1'] })
   onTestFinished(() => http.close())
   for (const host of ['a.example', 'a.example:2379', '[::1]:4001']) {
@@ -29,13 +29,13 @@ test('only names of the list get answers, whatever the path and the port', async
   }
 })
 
-test.each([[[]], [['*']], [['a.example', '*']]])('with the list %j any name gets answers', async (hostWhitelist) => {
+test.each([[[]], [['*']], [['a.example', '*']]])('serves any host when the whitelist is %j', async (hostWhitelist) => {
   const http = await startHttp({ hostWhitelist })
   onTestFinished(() => http.close())
   expect((await ask(http.port, 'b.example')).status).toBe(200)
 })
 
-describe('without a list', () => {
+describe('host checks without a whitelist', () => {
   const CHROMIUM = 'User-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0'
   const GZIP = 'Accept-Encoding: gzip, deflate'
 
@@ -55,7 +55,7 @@ describe('without a list', () => {
     [['User-Agent: node', 'Accept-Language: *', GZIP]],
     [['User-Agent: curl/8', 'Accept-Language: ', GZIP]],
     [[CHROMIUM, 'X-Forwarded-Host: localhost', 'X-Forwarded-For: 10.0.0.1']],
-  ])('a browser under a foreign name is refused, and told of the option: %j', async (headers) => {
+  ])('a browser that uses an unknown host name gets 421 with a hint about --host-whitelist: %j', async (headers) => {
     const port = await start()
     for (const target of ['/v2/keys/k', '/muster/v1/export']) {
       const { status, body } = await ask(port, 'other.test:2379', target, headers)
@@ -65,7 +65,7 @@ describe('without a list', () => {
   })
 
   test.each(['UNHEARD /v2/keys/k', 'CONNECT /v2/keys/k', 'GET /v2/keys/\xc3\xa4'])(
-    'a browser is refused also on a connection that %j had read again',
+    'a browser is also rejected on a connection where the request %j had to be parsed again',
     async (line) => {
       const connection = await RawConnection.open(await start())
       onTestFinished(() => connection.close())
@@ -83,11 +83,11 @@ describe('without a list', () => {
     [['User-Agent: node', 'Accept-Language: *', 'Sec-Fetch-Mode: cors', GZIP]],
     [['User-Agent: Deno/2.1.4', 'Accept-Language: *', 'Accept-Encoding: gzip,br']],
     [['User-Agent: Mozilla/5.0 (Windows NT; Windows NT 10.0; en-US) WindowsPowerShell/5.1']],
-  ])('a program may use any name: %j', async (headers) => {
+  ])('a non-browser client may use any host name: %j', async (headers) => {
     expect((await ask(await start(), 'other.test', '/v2/keys/k', headers)).status).toBe(200)
   })
 
-  test('a browser may use addresses and the names of the member, and none that only look like them', async () => {
+  test("a browser may use IP addresses and the member's own names, but not lookalike names", async () => {
     const port = await start()
     const own = ['localhost:1', 'LOCALHOST.', 'a.localhost', '127.0.0.1', '[::1]:1', hostname(), 'member.example']
     for (const host of own) expect((await ask(port, host, '/v2/keys/k', [CHROMIUM])).status, host).toBe(200)
@@ -95,14 +95,14 @@ describe('without a list', () => {
       expect((await ask(port, host, '/v2/keys/k', [CHROMIUM])).status, host).toBe(421)
   })
 
-  test('a page that --cors allows may use any name, and no other page', async () => {
+  test('only an origin allowed by --cors may use any host name', async () => {
     const http = await startHttp({ cors: ['http://app.test'] })
     onTestFinished(() => http.close())
     expect((await ask(http.port, 'other.test', '/v2/keys/', ['Origin: http://app.test'])).status).toBe(200)
     expect((await ask(http.port, 'other.test', '/v2/keys/', ['Origin: http://other.test'])).status).toBe(421)
   })
 
-  test('a list takes the place of these names', async () => {
+  test('an explicit whitelist replaces the default host names', async () => {
     for (const list of [['*'], ['other.test', 'a']])
       expect((await ask(await start(list), 'other.test', '/v2/keys/k', [CHROMIUM])).status).toBe(200)
   })
@@ -111,7 +111,7 @@ describe('without a list', () => {
     [{ localAddress: '172.17.0.2' }, 'other.test', false],
     [{ localAddress: '172.17.0.2' }, 'certified.test', true],
     [{ localAddress: '127.0.0.1', encrypted: true }, 'other.test', true],
-  ])('a browser at %j under the name %s is served: %s', (socket, host, expected) => {
+  ])('for a browser on socket %j with host %s, whether the request is served is %s', (socket, host, expected) => {
     let isServed = false
     const request = { socket, headers: { host, origin: `http://${host}` }, resume() {} }
     const listener = withHostCheck([], () => (isServed = true), {
@@ -121,7 +121,7 @@ describe('without a list', () => {
     expect(isServed).toBe(expected)
   })
 
-  test('a browser with a valid login may use any name, but no header helps while logins are not checked', async () => {
+  test('a browser with valid credentials may use any host name, but only while auth is enabled', async () => {
     const http = await startHttp()
     onTestFinished(() => http.close())
     const statusOf = async (login: string): Promise<number> =>

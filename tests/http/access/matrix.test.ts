@@ -1,4 +1,4 @@
-/** Every route of the router, tried by every kind of caller. A new route fails here until somebody has said who may call it. */
+/** Calls every route as every kind of caller. A new route fails this test until it is added to the `ALLOWED` table. */
 import { expect, onTestFinished, test } from 'vitest'
 import { serviceAccess } from '../../../bin/muster/users/access-file.ts'
 import { registeredRoutes } from '../../../scripts/routes.ts'
@@ -61,7 +61,7 @@ async function secure(options) {
 }
 
 test.for([true, false])(
-  'every route lets in those it should, and nobody else (--require-login=%s)',
+  'every route admits exactly the expected callers (--require-login=%s)',
   async (requireLogin) => {
     const { ask, tokens } = await secure({ requireLogin })
     const routes = (await registeredRoutes()).flatMap(({ method, url }) =>
@@ -86,7 +86,7 @@ test.for([true, false])(
   },
 )
 
-test('each role has the keys that it needs, and no others', async () => {
+test('the guest, service, monitor and backup roles can access only the keys that they need', async () => {
   const { ask, tokens } = await secure({})
   const rights = async (who, key) => {
     const read = await ask(tokens[who], 'GET', `/v2/keys${key}?recursive=true`)

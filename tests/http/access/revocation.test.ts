@@ -1,4 +1,7 @@
-/** A member that is behind admits a revoked login. The request still changes nothing, and reads nothing that was written after the revocation. */
+/**
+ * Tests a lagging member that still accepts a revoked login. The request must change nothing, and must read nothing that was written after
+ * the revocation.
+ */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { FENCE_ROLES_MAX } from '../../../src/auth/fence.ts'
 import { hashPassword } from '../../../src/auth/password.ts'
@@ -177,21 +180,21 @@ async function expectEnded(revocation, request) {
 }
 
 describe('a revoked login', () => {
-  test.for(titled(KEY_REQUESTS))('is denied: %s', ([, request]) =>
+  test.for(titled(KEY_REQUESTS))('is denied the key request %s', ([, request]) =>
     expectDenied(REVOCATIONS['a user who lost a role'], request),
   )
-  test.for(titled(ROOT_REQUESTS))('of root is denied: %s', ([, request]) => expectDenied(AS_ROOT, request))
-  test.for(titled(STREAMS))('gets no later event: %s', ([, request]) =>
+  test.for(titled(ROOT_REQUESTS))('is denied the root-only request %s', ([, request]) => expectDenied(AS_ROOT, request))
+  test.for(titled(STREAMS))('receives no events written after the revocation: %s', ([, request]) =>
     expectEnded(REVOCATIONS['a removed user'], request),
   )
 
-  test.for(Object.entries(REVOCATIONS))('neither writes, reads nor watches: %s', async ([, revocation]) => {
+  test.for(Object.entries(REVOCATIONS))('cannot write, read or watch: %s', async ([, revocation]) => {
     await expectDenied(revocation, PUT)
     await expectDenied(revocation, QUORUM_GET)
     await expectEnded(revocation, STREAMS[0])
   })
 
-  test('gets no snapshot of a state that was opened after the revocation', async () => {
+  test('gets no snapshot that was started after the revocation', async () => {
     const { change, fallBehind, send } = await start(AS_ROOT)
     fallBehind(() => change(AS_ROOT.revoke))
     expect(await (await send(['GET', '/muster/v1/snapshot?quorum=false'])).untilClosed()).toBe('')
@@ -229,7 +232,7 @@ describe('a revoked login', () => {
 })
 
 describe('a valid login', () => {
-  test('is not fenced by changes of other users, roles and tokens', async () => {
+  test('is not affected by changes to other users, roles and tokens', async () => {
     const { member, change, fallBehind, statusOf } = await start({ login: BEARER })
     fallBehind(() => change(role('other', []), putUser({ user: 'bo', hash: '', roles: [] }), remove('tokens/other')))
     const write = vi.spyOn(member, 'write')
@@ -252,7 +255,7 @@ describe('a valid login', () => {
     expect(await statusOf(PUT)).toBe(200)
   })
 
-  test('still renews the keys that it has not lost', async () => {
+  test('still renews the keys that it can access after its role loses access to others', async () => {
     const { change, set, fallBehind, send } = await start({ login: BEARER })
     set('/kept', '')
     fallBehind(() => change(role('app', ['/kept'])))
@@ -260,7 +263,7 @@ describe('a valid login', () => {
     expect(await connection.answer()).toMatch(/"checksums":\[null,0\],"failed":\[\{"key":"\/db","errorCode":110/)
   })
 
-  test('is told to retry if its role changes during every attempt', async () => {
+  test('gets "too many requests" if its role changes during every write attempt', async () => {
     const { member, change, send } = await start({ login: BEARER })
     const write = vi.spyOn(member, 'write').mockImplementation((...args) => {
       change(role('app', ['/*']))

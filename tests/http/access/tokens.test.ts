@@ -1,4 +1,4 @@
-/** Tokens, declared access and the audit log, through the API of a member whose clock the test moves. */
+/** Tests tokens, declared access and the audit log through the API of a member with a fake clock. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { decideSecuring } from '../../../src/auth/enable.ts'
@@ -61,7 +61,7 @@ test('a token works as a Bearer token and as the password of its user, and the s
   expect(tokens).toContainEqual({ id, user: 'app', created: expect.any(String), note: 'web1' })
 })
 
-test('a token ends when it expires, is revoked or loses its user, also on a connection that has used it', async () => {
+test('a token is rejected once it expires, is revoked or its user is deleted, even on an open connection', async () => {
   const { add, status, member, asRoot } = await start()
   const tokens = [await add({ ttl: 10 }), await add(), await add()]
   const statuses = async () => {
@@ -82,7 +82,7 @@ test('a token ends when it expires, is revoked or loses its user, also on a conn
 })
 
 test.for(['/v2/keys/app?wait=true&recursive=true&stream=true', '/muster/v1/events?key=/app&recursive=true'])(
-  'a stream gets nothing after its token has ended, and others go on: %s',
+  'a stream gets no events after its token expires or is revoked, while other streams continue: %s',
   async (path) => {
     const { add, send, member, asRoot, http } = await start()
     const tokens = [await add(), await add({ ttl: 10 }), await add(), await add()]
@@ -101,7 +101,7 @@ test.for(['/v2/keys/app?wait=true&recursive=true&stream=true', '/muster/v1/event
   },
 )
 
-test('a member that is behind catches up before it refuses a new token', async () => {
+test('a lagging member catches up before it rejects a token that it does not know yet', async () => {
   const { member, status } = await start()
   const token = newToken()
   const record = { id: tokenIdOf(hashToken(token)), hash: hashToken(token), user: 'app', createdMs: 0 }
@@ -113,7 +113,7 @@ test('a member that is behind catches up before it refuses a new token', async (
   expect(await status(`Bearer ${token}`)).toBe(200)
 })
 
-test('many tokens are made at once, and at the limit those that have expired make room', async () => {
+test('creates many tokens concurrently, and removes expired tokens when the token limit is reached', async () => {
   const { add, member } = await start()
   const made = await Promise.all(Array.from({ length: 50 }, () => add({ ttl: 5 })))
   expect(new Set(made.map(({ status }) => status))).toEqual(new Set([201]))
@@ -143,7 +143,7 @@ test('root cannot be locked out', async () => {
   expect((await asRoot('GET', '/v2/auth/roles/guest')).status).toBe(200)
 })
 
-test('declared access is made whole or not at all, and keeps passwords', async () => {
+test('applies declared users and roles atomically and keeps existing passwords', async () => {
   const { asRoot, member, status, add } = await start()
   await asRoot('PUT', '/v2/auth/users/app', { user: 'app', password: 'p' })
   const users = Array.from({ length: 20 }, (_, at) => ({ user: `u${at}`, roles: ['app'] }))
@@ -169,7 +169,7 @@ test('declared access is made whole or not at all, and keeps passwords', async (
   expect(await status(basic('app:p'))).toBe(200)
 })
 
-test('a role of an earlier release gains nothing by having the name of a built-in one', async () => {
+test('a role from an earlier release gains no privileges from sharing the name of a built-in role', async () => {
   const { member, asRoot, add, send } = await start()
   const role = JSON.stringify({ role: 'muster:backup', permissions: { kv: { read: [], write: [] } } })
   member.apply({
@@ -181,7 +181,7 @@ test('a role of an earlier release gains nothing by having the name of a built-i
   expect((await send(`Bearer ${(await add()).token}`, 'GET', '/muster/v1/snapshot')).status).toBe(401)
 })
 
-test('people change their own password, but not with a token', async () => {
+test('a user can change their own password when logged in with a password, but not with a token', async () => {
   const { asRoot, send, add, status } = await start()
   await asRoot('PUT', '/v2/auth/users/app', { user: 'app', password: 'old' })
   const change = async (login, password) => (await send(login, 'PUT', '/muster/v1/user/password', { password })).status
@@ -192,7 +192,7 @@ test('people change their own password, but not with a token', async () => {
   ])
 })
 
-test('the audit log says who did what from where, and holds no secret', async () => {
+test('the audit log records the user, the action and the client address, but no secrets', async () => {
   const { lines, add, asRoot, send, status, root } = await start()
   lines.length = 0
   const { token, id } = await add()
@@ -215,7 +215,7 @@ test('the audit log says who did what from where, and holds no secret', async ()
   ])
 })
 
-test('a flood of failed logins is counted, and crowds out no action', () => {
+test('the audit log counts excess failed logins instead of logging them, and still logs actions', () => {
   const [lines, closing] = [[], new AbortController()]
   onTestFinished(() => closing.abort())
   const audit = new Audit({ info: (fields) => lines.push(fields) }, closing.signal)

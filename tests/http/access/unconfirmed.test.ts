@@ -1,4 +1,7 @@
-/** A member that lags catches up before it denies a request. One that cannot sends the client to another. */
+/**
+ * Tests that a lagging member catches up before it denies a request. A member that cannot catch up returns an error that makes the client
+ * try another member.
+ */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { followedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
@@ -78,7 +81,7 @@ test.each([
   ['right', 'GET', '/muster/v1/events?key=/services'],
   ['right', 'POST', '/mod/v2/lock/job?ttl=5'],
   ['right', 'POST', '/muster/v1/renew', { keys: ['/old', '/new'], ttl: 5 }],
-])('a new %s is never denied: %s %s', async (login, ...request) => {
+])('a lagging member does not deny a request that depends on a new %s: %s %s', async (login, ...request) => {
   const { follower, logins } = await start()
   const cutOff = await follower.send(logins[login], ...request)
   expect([cutOff.status, cutOff.headers.get('x-muster-login')]).toEqual([500, 'unconfirmed'])
@@ -89,7 +92,7 @@ test.each([
   expect(lagging.status).toBe(200)
 })
 
-test('nor is a new right of guests on the fast path, but a route for users still asks them to log in', async () => {
+test('a lagging member does not deny a new guest permission on the fast path, but user routes still return 401', async () => {
   const { follower } = await start()
   expect((await follower.ask('GET', '/muster/v1/user')).status).toBe(401)
   expect((await follower.ask('GET', '/v2/keys/services/web/a')).status).toBe(500)
@@ -98,14 +101,14 @@ test('nor is a new right of guests on the fast path, but a route for users still
   expect((await follower.ask('GET', '/v2/keys/other')).status).toBe(401)
 })
 
-test('a write that is never sent twice goes on to the next member', async () => {
+test('the client sends a non-idempotent write to the next member if the first cannot confirm the login', async () => {
   const { leader, follower } = await start()
   const client = clientOf([follower.url, leader.url], { auth: 'cy:c', order: 'given' })
   expect(await client.request('GET', '/version')).toMatchObject({ endpoint: follower.url })
   await client.create('/services/web/b', '10.0.0.6:80')
 })
 
-test('DNS starts without a leader, though its user may not read /skydns', async () => {
+test('the DNS server starts without a leader, even if its user may not read /skydns', async () => {
   const { follower } = await start()
   const server = await DnsServer.open(
     resolveDnsSettings({ listen: '127.0.0.1:0' }),
@@ -116,7 +119,7 @@ test('DNS starts without a leader, though its user may not read /skydns', async 
   await expect.poll(() => resolverAt(server.addresses[0].port).resolve4('web.service.muster')).toEqual(['10.0.0.5'])
 })
 
-test('all denials share one read at a time, which began after them, and a stale member asks nobody', async () => {
+test('pending denials share one quorum read that starts after them, and a stale member starts no read', async () => {
   const reads = []
   const freshness = { isStale: false }
   const catchUp = new AuthCatchUp({ freshness, healthy: (done) => reads.push(done) })

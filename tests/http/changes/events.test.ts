@@ -1,4 +1,4 @@
-/** `GET /muster/v1/events`, and the views that the library makes of it. */
+/** Tests `GET /muster/v1/events` and the views that the client library builds from it. */
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
@@ -32,7 +32,7 @@ const generation = (value: number, paths: readonly string[], count: number) => (
   ),
 })
 
-test('the past comes many events at a time, then what happens, each once however many keys it concerns', async () => {
+test('streams past events in batches, then live events, each once even if it matches several keys', async () => {
   const { client, url } = await startChanges()
   const { index } = await client.txn({ changes: sets({ '/a/1': 'x', '/other': 'x', '/b/_h/2': 'y' }) })
   const { response, untilEvents } = await linesAt(url, 'key=/a&key=/a/1&key=/b/_h&recursive=true&waitIndex=1')
@@ -46,7 +46,7 @@ test('the past comes many events at a time, then what happens, each once however
   expect((await untilEvents()).events).toMatchObject([{ action: 'delete' }])
 })
 
-test('a quiet stream shows that it lives, and moves on with the store', async () => {
+test('an idle stream sends heartbeats with the current store index', async () => {
   const { client, url } = await startChanges()
   const { next } = await linesAt(url, 'key=/quiet&heartbeatMs=100')
   await next()
@@ -54,7 +54,7 @@ test('a quiet stream shows that it lives, and moves on with the store', async ()
   await eventually('a sign of life', async () => (await next()).index === index)
 })
 
-test('lost history, a wrong query and too many streams are refused; a client that leaves frees its place', async () => {
+test('rejects a cleared index, an invalid query and too many streams, and frees the slot on disconnect', async () => {
   const member = new FakeMember({ history: { ...HISTORY_LIMITS_DEFAULT, eventsMax: 2 } })
   const { client, url, http } = await startChanges({ limits: { watchersMax: 1 } }, member)
   await client.txn(generation(1, ['/a'], 5))
@@ -73,7 +73,7 @@ test('lost history, a wrong query and too many streams are refused; a client tha
   await eventually('the place', () => http.server.watchers + member.store.watchers.count === 0)
 })
 
-test('no view shows half of a transaction, though each takes many lines and connections break', async () => {
+test('a view never shows a partial transaction, even if it spans many lines and connections break', async () => {
   const { client, connect, http } = await startChanges({ limits: { streamBufferBytesMax: 1000 } })
   await client.txn(generation(0, ['/a', '/b'], 100))
   const reader = connect({ retry: { delayMsMin: 1, delayMsMax: 2 } })
@@ -98,7 +98,7 @@ test('no view shows half of a transaction, though each takes many lines and conn
   expect(views).toBeGreaterThan(2)
 })
 
-test('a view is handed on when the last change of a transaction makes no event for it', async () => {
+test('yields a view even if the last change of a transaction is outside the followed directory', async () => {
   const { client } = await startChanges({ limits: { streamBufferBytesMax: 200 } })
   const views = client.follow('/a')
   await views.next()
@@ -107,7 +107,7 @@ test('a view is handed on when the last change of a transaction makes no event f
   await views.return()
 })
 
-test('a watch takes one request for many events, and one for each where streams are off', async () => {
+test('a watch uses one request for many events, or one request per event with streams: false', async () => {
   const { client, connect } = await startChanges()
   await client.txn(generation(1, ['/a'], 20))
   for (const [streams, expected] of [

@@ -1,4 +1,4 @@
-/** `POST /muster/v1/renew`: its answers, its rights, and what it refuses. */
+/** Tests the responses, permission checks and input validation of `POST /muster/v1/renew`. */
 import zlib, { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { replaceBuiltin } from '../../support/builtins.ts'
@@ -13,7 +13,7 @@ replaceBuiltin(zlib, (real) => ({
   },
 }))
 
-test('each key stands for itself, and the answer says what was found', async () => {
+test('renews each key independently, and returns a checksum or an error for each', async () => {
   const { client } = await startChanges()
   const app = client.namespace('/app')
   await app.set('/a', 'größe', { ttl: 5 })
@@ -31,7 +31,7 @@ test('each key stands for itself, and the answer says what was found', async () 
   expect(nodes.map(({ ttl }) => ttl)).toEqual([60, 60, undefined])
 })
 
-test('a long value is read once however often it is named, and others have the loop between two', async () => {
+test('checksums a long value once even if its key is repeated, and yields to the event loop between values', async () => {
   const { client } = await startChanges({ limits: { sliceMsMax: 0 } })
   const values = ['a', 'b', 'c'].map((letter) => letter.repeat(200_000))
   const sums = values.map((value) => crc32(value))
@@ -48,7 +48,7 @@ test('a long value is read once however often it is named, and others have the l
   expect(steps).toMatch(/^a-b-c-?$/)
 })
 
-test('no watcher hears of it', async () => {
+test('a renewal does not notify watchers', async () => {
   const { client } = await startChanges()
   const { index } = await client.set('/a', 'v', { ttl: 5 })
   await client.renew(['/a'], { ttl: 60 })
@@ -56,7 +56,7 @@ test('no watcher hears of it', async () => {
   for await (const seen of client.watch('/a', { from: index + 1 })) return expect(seen.event.node.value).toBe('w')
 })
 
-test('a key that may not be written is not renewed, tells nothing, and does not hold up the others', async () => {
+test('a key without write permission is not renewed, leaks nothing and does not block the other keys', async () => {
   const member = await startWithUsersOn(['/app/*'])
   const [al, root] = [member.as('al:a'), member.as('root:r')]
   for (const key of ['/secret', '/app/a']) await root.set(key, 'v', { ttl: 50 })
@@ -76,7 +76,7 @@ test.for([
   [{ keys: [], ttl: 5 }, /keys/],
   [{ keys: ['/a', ''], ttl: 5 }, /keys\[1\]/],
   [{ keys: Array(10_001).fill('/a'), ttl: 5 }, /10,?000/],
-])('a wrong body is named: %#', async ([body, cause]) => {
+])('returns 400 and names the cause for invalid body %#', async ([body, cause]) => {
   const { post } = await startChanges()
   expect(await post('renew', body)).toMatchObject({ status: 400, body: { cause: expect.stringMatching(cause) } })
 })

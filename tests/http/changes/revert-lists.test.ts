@@ -1,4 +1,4 @@
-/** A list is reverted as a whole, or not at all. */
+/** Tests that a list is reverted as a whole or not at all. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { sets, startChanges } from '../../support/changes-rig.ts'
@@ -12,20 +12,23 @@ test.for([
   ['l: [a, b, c]', 'l: [a, b]', 'l: [a]'],
   ['l: [a, 1]', 'l: [a, "1"]', 'l: [b, "1"]'],
   ['[a]', '[a, b]', '[a, b, c]'],
-])('the change from %j to %j is refused after %j, until that is reverted', async ([first, second, third]) => {
-  const { client } = await startChanges()
-  await put(client, first)
-  const { json } = await client.document('/app')
-  const [index, later] = [await put(client, second), await put(client, third)]
-  const refusal = { code: 101, reason: expect.stringMatching(/the list \/app(\/l)? is reverted only as a whole/) }
-  await expect(client.planRevert(index)).rejects.toMatchObject(refusal)
-  await expect(client.revert(index)).rejects.toMatchObject(refusal)
-  await client.revert(later)
-  await client.revert(index)
-  expect((await client.document('/app')).json).toBe(json)
-})
+])(
+  'refuses to revert the change from %j to %j until the later change to %j is reverted',
+  async ([first, second, third]) => {
+    const { client } = await startChanges()
+    await put(client, first)
+    const { json } = await client.document('/app')
+    const [index, later] = [await put(client, second), await put(client, third)]
+    const refusal = { code: 101, reason: expect.stringMatching(/the list \/app(\/l)? is reverted only as a whole/) }
+    await expect(client.planRevert(index)).rejects.toMatchObject(refusal)
+    await expect(client.revert(index)).rejects.toMatchObject(refusal)
+    await client.revert(later)
+    await client.revert(index)
+    expect((await client.document('/app')).json).toBe(json)
+  },
+)
 
-test('any list is reverted exactly while it is what the change left', async () => {
+test('a change to a random list can be reverted only while the list has not changed since', async () => {
   const { client } = await startChanges()
   const text = fc.constantFrom('a', 'b')
   const few = (item) => fc.array(item, { maxLength: 2 })
@@ -46,7 +49,7 @@ test('any list is reverted exactly while it is what the change left', async () =
   await fc.assert(property, { numRuns: cases(200) })
 })
 
-test('later changes of other keys, other lists and the shape are no conflict', async () => {
+test("later changes to other keys, other lists and the document's shape metadata do not block a revert", async () => {
   const { client } = await startChanges()
   await put(client, 'a: 1\nl: [x]\nm: [x]\nshards: {0: x, 1: x}')
   const index = await put(client, 'a: bad\nl: [y]\nshards: {0: y}')
@@ -61,7 +64,7 @@ test('later changes of other keys, other lists and the shape are no conflict', a
   })
 })
 
-test('a plain write to a list, and a transaction on a list without a shape, conflict too', async () => {
+test('a later change to a list also blocks reverting a plain write, or a list without shape metadata', async () => {
   const { client } = await startChanges()
   await put(client, 'l: [a, b]')
   const plain = await client.delete('/app/l/1')
@@ -72,7 +75,7 @@ test('a plain write to a list, and a transaction on a list without a shape, conf
   await expect(client.revert(shapeless.index)).rejects.toThrow('the list /old')
 })
 
-test('an item that changes between the plan and the transaction stops the revert', async () => {
+test('a revert fails with 412 if a list item changes between planning and commit', async () => {
   const { client, member } = await startChanges()
   await put(client, 'l: [a, b]')
   const index = await put(client, 'l: [a, c]')

@@ -1,4 +1,4 @@
-/** The history with its authors, and taking changes back. */
+/** Tests the change history with its authors, and reverting changes. */
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -6,7 +6,7 @@ import type { TxnChange } from '../../../src/client/keys/changes.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
 import { cases } from '../../support/search.ts'
 
-test('the history tells time, author and note, newest first and page by page', async () => {
+test('the history returns time, author and note, newest first and in pages', async () => {
   const { client, member } = await startChanges()
   await client.set('/app/a', '1')
   await client.set('/other', '1')
@@ -26,7 +26,7 @@ test('the history tells time, author and note, newest first and page by page', a
   expect(rest).toMatchObject({ more: false, events: [{ node: { value: '1' }, time: '2026-11-21T17:25:00.5Z' }] })
 })
 
-test('the removal of a directory shows in the history of the keys that it held, and of no others', async () => {
+test('deleting a directory appears only in the history of the keys that it contained', async () => {
   const { client } = await startChanges()
   await client.txn({ changes: sets({ '/d/a': '1', '/d/b': '2' }) })
   await client.delete('/d', { recursive: true })
@@ -37,7 +37,7 @@ test('the removal of a directory shows in the history of the keys that it held, 
   expect((await client.history('/d/never')).events).toEqual([])
 })
 
-test('any index of a transaction takes all of it back, and that can be taken back too', async () => {
+test('reverting any index of a transaction undoes the whole transaction, and the revert can be reverted', async () => {
   const { client, stored } = await startChanges()
   await client.txn({ changes: sets({ '/app/host': 'db1', '/app/old/x': '1', '/app/old/_y': '2' }) })
   const before = stored()
@@ -61,7 +61,7 @@ test('any index of a transaction takes all of it back, and that can be taken bac
   expect(stored()).toEqual(after)
 })
 
-test('whatever a transaction did, its values are back afterwards', async () => {
+test('reverting a random transaction restores the previous values', async () => {
   const { client, stored } = await startChanges()
   const key = fc
     .array(fc.constantFrom('a', 'b', '_h'), { minLength: 1, maxLength: 3 })
@@ -94,7 +94,7 @@ test('whatever a transaction did, its values are back afterwards', async () => {
   expect(taken).toBeGreaterThan(20)
 })
 
-test('it refuses when a key has changed since, and says by whom; one after the other they can be taken back', async () => {
+test('refuses a revert and names the author if a key has changed since, until that change is reverted', async () => {
   const { client, post, stored } = await startChanges()
   const first = await client.txn({ changes: sets({ '/a': '1', '/b': '1' }) })
   const second = await client.set('/b', '2')
@@ -111,7 +111,7 @@ test('it refuses when a key has changed since, and says by whom; one after the o
   expect(stored()).toEqual({})
 })
 
-test('a key that changes between the plan and the transaction is not written over', async () => {
+test('a revert does not overwrite a key that changes between planning and commit', async () => {
   const { client, member, stored } = await startChanges()
   const { index } = await client.set('/a', '1')
   const write = member.write.bind(member)
@@ -123,7 +123,7 @@ test('a key that changes between the plan and the transaction is not written ove
   expect(stored()).toEqual({ '/a': 'meanwhile' })
 })
 
-test('a directory that others have filled stays, or refuses if the change made it by name', async () => {
+test('a revert keeps an implicitly created directory that has new keys, and fails for an explicitly created one', async () => {
   const { client, stored } = await startChanges()
   const implied = await client.set('/d/a', '1')
   const named = await client.mkdir('/e')
@@ -136,7 +136,7 @@ test('a directory that others have filled stays, or refuses if the change made i
 test.each([
   ['restored if the move named it', [{ action: 'delete', key: '/old/timed' }], '/old/timed'],
   ['left in place if it went with its directory', [], '/new/timed'],
-] as const)('a moved key with a TTL is %s', async (_, deletes, expected) => {
+] as const)('when a move is reverted, a key with a TTL is %s', async (_, deletes, expected) => {
   const { client, stored } = await startChanges()
   await client.set('/old/plain', '1')
   await client.set('/old/timed', 'timed', { ttl: 3600 })
@@ -154,7 +154,7 @@ test.each([
   expect((await client.get(expected)).node).toMatchObject({ value: 'timed', ttl: 3600 })
 })
 
-test('what the history does not have, or has only in part, is refused', async () => {
+test('refuses to revert a change that is missing from the history or only partly recorded', async () => {
   const { client } = await startChanges()
   await expect(client.revert(99)).rejects.toMatchObject({ code: 401 })
   await client.txn({

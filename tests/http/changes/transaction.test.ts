@@ -1,4 +1,4 @@
-/** `POST /muster/v1/txn`: its answers, and what it refuses. */
+/** Tests the responses and input validation of `POST /muster/v1/txn`. */
 import { expect, test } from 'vitest'
 import { TxnError } from '../../../src/client/keys/changes.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
@@ -15,7 +15,7 @@ function refreshes(count: number): object[] {
   return Array(count).fill({ action: 'set', key: '/a', refresh: true, ttl: 60 })
 }
 
-test('each change has its own index and event, and a v2 watcher sees nothing new', async () => {
+test('each change has its own index and event, which a v2 watcher receives in the usual format', async () => {
   const { client, post, url, stored } = await startChanges()
   const { index } = await client.set('/app/db/host', 'db1')
   await client.set('/app/old/x', '1')
@@ -42,7 +42,7 @@ test('each change has its own index and event, and a v2 watcher sees nothing new
   expect(stored()).toEqual({ '/app': null, '/app/db': null, '/app/db/host': 'db2' })
 })
 
-test('a change can do what PUT and DELETE can', async () => {
+test('a transaction supports the same operations as PUT and DELETE', async () => {
   const { client } = await startChanges()
   const { events } = await client.txn({
     changes: [
@@ -60,7 +60,7 @@ test('a change can do what PUT and DELETE can', async () => {
   ])
 })
 
-test('a condition that fails is named with 412, and a change with its own error; nothing is changed', async () => {
+test('a failed condition returns 412, a failed change returns its own error, and nothing is written', async () => {
   const { client, post, stored } = await startChanges()
   const { index } = await client.set('/k', 'v')
   const conditions = [
@@ -109,13 +109,13 @@ test.for([
   ],
   [{ changes: Array(200).fill(MADE_AND_REMOVED).flat() }, '30000 directories'],
   [{ changes: [{ ...SET, value: LONG }, ...refreshes(33)] }, 'refreshedBytesMax'],
-] as const)('refuses body %#, with a reason', async ([body, reason]) => {
+] as const)('returns 400 with a reason for invalid body %#', async ([body, reason]) => {
   const { post, stored } = await startChanges()
   expect(await post('txn', body)).toMatchObject({ status: 400, body: { cause: expect.stringContaining(reason) } })
   expect(stored()).toEqual({})
 })
 
-test('the limits of a body and of a value hold', async () => {
+test('enforces the size limits for the body and for a value', async () => {
   const { post } = await startChanges({ limits: { bodyBytesMax: 200, valueBytesMax: 10 } })
   expect((await post('txn', { changes: [{ ...SET, value: 'v'.repeat(300) }] })).status).toBe(413)
   expect((await post('txn', { changes: [{ ...SET, value: 'v'.repeat(11) }] })).body['cause']).toContain(
@@ -123,7 +123,7 @@ test('the limits of a body and of a value hold', async () => {
   )
 })
 
-test('refreshes may repeat only so many bytes of stored values', async () => {
+test('rejects refreshes whose stored values add up to more than refreshedBytesMax', async () => {
   const { client, post, member } = await startChanges()
   const { index } = await client.set('/a', LONG)
   expect(await post('txn', { changes: refreshes(33) })).toMatchObject({
@@ -135,7 +135,7 @@ test('refreshes may repeat only so many bytes of stored values', async () => {
   expect([node.value === LONG, prevNode.value === LONG]).toEqual([true, true])
 })
 
-test('if a value has grown too long before the commit, its refreshes are answered without it', async () => {
+test('omits the value from refresh events if it has grown too long before the commit', async () => {
   const { client, post, member } = await startChanges()
   await client.set('/a', 'short')
   member.holds = true
@@ -152,14 +152,14 @@ test('if a value has grown too long before the commit, its refreshes are answere
   expect(shown).toEqual([...Array(100).fill([60, false]), [undefined, true]])
 })
 
-test('a change whose comparison fails shows only the start of a long value', async () => {
+test('truncates a long value in the error of a failed comparison', async () => {
   const { client, post } = await startChanges()
   await client.set('/a', LONG)
   const { status, body } = await post('txn', { changes: [{ ...SET, prevValue: 'x' }] })
   expect([status, body['cause']]).toEqual([412, `${`[x != ${LONG}`.slice(0, 64 * 1024)}…`])
 })
 
-test('no key reaches what the cluster notes itself', async () => {
+test("a key in a transaction cannot reach the cluster's internal keys", async () => {
   const { client, stored } = await startChanges()
   const text = JSON.stringify({
     changes: [
@@ -171,7 +171,7 @@ test('no key reaches what the cluster notes itself', async () => {
   expect(Object.keys(stored()).sort()).toEqual(['/0', '/0/auth', '/0/auth/enabled', '/0/level'])
 })
 
-test('a page of another site cannot send one', async () => {
+test('rejects a cross-site transaction request with 403', async () => {
   const { url, stored } = await startChanges()
   const headers = { origin: 'https://evil.example', 'content-type': 'text/plain' }
   const response = await fetch(`${url}/muster/v1/txn`, {
@@ -182,7 +182,7 @@ test('a page of another site cannot send one', async () => {
   expect([response.status, stored()]).toEqual([403, {}])
 })
 
-test('in a namespace keys go in and come out without its prefix', async () => {
+test('a namespaced client adds its prefix to request keys and strips it from response keys', async () => {
   const { client, stored } = await startChanges()
   const app = client.namespace('/app')
   const { events } = await app.txn({ conditions: [{ key: '/a', prevExist: false }], changes: sets({ '/a': '1' }) })

@@ -1,4 +1,4 @@
-/** One client cannot use up a limit for all, and is named. */
+/** Tests that one client cannot exhaust a shared limit, and that the status identifies the client. */
 import { PassThrough } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { renderClients } from '../../../bin/muster/cluster/status-clients.ts'
@@ -10,18 +10,18 @@ import { requestText, startHttp } from '../../support/http-member.ts'
 
 const takes = (limit, addresses) => [...addresses].filter((remoteAddress) => limit.take({ remoteAddress })).join('')
 
-test('beside a client that holds everything, others get a quarter more', () => {
+test('when one client uses the whole limit, other clients may exceed it by a quarter', () => {
   const limit = new SharedLimit(8)
   expect(takes(limit, 'aaaaaaaaabcd')).toBe('aaaaaaaabc')
   limit.release({ remoteAddress: 'b' })
   expect(takes(limit, 'ad')).toBe('d')
 })
 
-test('among equals the limit is the limit', () => {
+test('the limit cannot be exceeded when clients use equal shares', () => {
   expect(takes(new SharedLimit(8), 'aabbccdde')).toBe('aabbccdd')
 })
 
-test('a client with all connections loses its oldest to a newcomer', () => {
+test('closes the oldest connection of a client that holds all connections to admit a new client', () => {
   const limit = new ConnectionLimit({ connectionsMax: 4, openFilesMax: Infinity }, SILENT)
   const sockets = [...'aaaaabb'].map((remoteAddress) => Object.assign(new PassThrough(), { remoteAddress }))
   for (const socket of sockets) limit.admit(socket)
@@ -29,7 +29,7 @@ test('a client with all connections loses its oldest to a newcomer', () => {
   expect(limit.open).toBe(4)
 })
 
-test('the status names who was refused, and by which limit', async () => {
+test('the client status reports which client was rejected and by which limit', async () => {
   const http = await startHttp({ limits: { watchersMax: 1 } })
   onTestFinished(() => http.close())
   await http.ask('PUT', '/v2/keys/a', 'value=x')

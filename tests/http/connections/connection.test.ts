@@ -1,4 +1,4 @@
-/** Connections: how requests come, what bounds them, how they end. */
+/** Tests client connections: request parsing, limits, listening and shutdown. */
 
 import { createServer, type Server } from 'node:http'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
@@ -28,8 +28,8 @@ function value(key: string): string | undefined {
   return http.member.store.tree.find(key)?.value
 }
 
-describe('requests', () => {
-  test('that follow each other without waiting are answered in order', async () => {
+describe('request handling', () => {
+  test('responds to pipelined requests in order', async () => {
     const connection = await http.connect()
     http.member.holds = true
     connection.send(
@@ -45,7 +45,7 @@ describe('requests', () => {
     expect(statuses).toEqual([201, 404, 200, 200])
   })
 
-  test('come in pieces of any size', async () => {
+  test('accepts a request that arrives in fragments of any size', async () => {
     const request = requestText('PUT', '/v2/keys/slow', 'value=patience')
     for (const size of [1, 7, 100]) {
       const connection = await http.connect()
@@ -55,7 +55,7 @@ describe('requests', () => {
     expect(value('/slow')).toBe('patience')
   })
 
-  test('may have their body in chunks', async () => {
+  test('accepts a chunked request body', async () => {
     const answer = await exchange(
       http.port,
       'PUT /v2/keys/k HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\n' +
@@ -65,7 +65,7 @@ describe('requests', () => {
     expect(value('/k')).toBe('xy')
   })
 
-  test('may wait to be told to go on', async () => {
+  test('supports Expect: 100-continue', async () => {
     const connection = await http.connect()
     const request = requestText('PUT', '/v2/keys/k', 'value=x', ['Expect: 100-continue'])
     connection.send(request.slice(0, -7))
@@ -74,7 +74,7 @@ describe('requests', () => {
     expect(parseAnswer(await connection.answer()).status).toBe(201)
   })
 
-  test('with a body that nobody asked for leave the connection in order', async () => {
+  test('ignores an unexpected request body and keeps the connection usable', async () => {
     const connection = await http.connect()
     for (const method of ['GET', 'DELETE', 'PATCH', 'OPTIONS']) {
       connection.send(requestText(method, '/v2/keys/none?wait=false', 'value=x') + requestText('GET', '/version'))
@@ -86,7 +86,7 @@ describe('requests', () => {
     expect(value('/k')).toBe('query')
   })
 
-  test.each(['PUT', 'POST'])('of %s that announce a form and then no body are answered', async (method) => {
+  test.each(['PUT', 'POST'])('responds to a %s that has a form Content-Type but no body', async (method) => {
     const connection = await http.connect()
     connection.send(
       `${method} /v2/keys/k?value=1 HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\n\r\n`,
@@ -96,7 +96,7 @@ describe('requests', () => {
     expect(JSON.parse(answer.body).node.value).toBe('1')
   })
 
-  test('of HTTP/1.0 are answered, and the connection closes unless they ask for more', async () => {
+  test('serves HTTP/1.0, and closes the connection unless keep-alive is requested', async () => {
     const connection = await http.connect()
     connection.send('GET /v2/keys/none HTTP/1.0\r\nConnection: keep-alive\r\n\r\n')
     expect(parseAnswer(await connection.answer()).status).toBe(404)
@@ -104,14 +104,14 @@ describe('requests', () => {
     expect(parseAnswer(await connection.untilClosed()).status).toBe(404)
   })
 
-  test('with a body coded in a way that cannot be read do nothing', async () => {
+  test('does not execute a request with an unsupported Transfer-Encoding', async () => {
     const connection = await http.connect()
     connection.send('PUT /v2/keys/k?value=x HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip\r\n\r\n')
     await connection.untilClosed()
     expect(value('/k')).toBeUndefined()
   })
 
-  test('HEAD tells the length of what GET sends', async () => {
+  test('returns the same headers for HEAD as for GET, including Content-Length', async () => {
     const put = `value=${'x'.repeat(300)}`
     await http.ask('PUT', '/v2/keys/k', put)
     const get = await http.ask('GET', '/v2/keys/k')
@@ -120,7 +120,7 @@ describe('requests', () => {
     expect(head.body).toBe('')
   })
 
-  test('are answered with a length up to 2048 bytes, and in chunks above', async () => {
+  test('sends Content-Length for responses up to 2048 bytes, and chunked encoding for larger ones', async () => {
     const length = '{"action":"get","node":{"key":"/k","value":"","modifiedIndex":2,"createdIndex":2}}\n'.length
     await http.ask('PUT', '/v2/keys/k', `value=${'x'.repeat(2048 - length)}`)
     expect((await http.ask('GET', '/v2/keys/k')).headers['content-length']).toBe('2048')
@@ -133,8 +133,8 @@ describe('requests', () => {
   })
 })
 
-describe('a limit', () => {
-  test('of body bytes: the largest is taken, one more is refused while it is still being sent', async () => {
+describe('server limits', () => {
+  test('bodyBytesMax accepts a body at the limit, and rejects one more byte before the body ends', async () => {
     await restart({ bodyBytesMax: 100_000 })
     expect((await http.ask('PUT', '/v2/keys/k', 'value='.padEnd(100_000, 'x'))).status).toBe(201)
     const chunked = `PUT /v2/keys/l HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\nTransfer-Encoding: chunked\r\n\r\n`
@@ -155,7 +155,7 @@ describe('a limit', () => {
     expect(value('/l')).toBeUndefined()
   })
 
-  test('of body bytes: a client that goes on sending gets the answer, and then the end', async () => {
+  test('a client that keeps sending past bodyBytesMax gets the 400 before the connection closes', async () => {
     await restart({ bodyBytesMax: 1000 })
     const connection = await http.connect()
     connection.send(requestText('PUT', '/v2/keys/l', 'value='.padEnd(5_000_000, 'x')))
@@ -164,7 +164,7 @@ describe('a limit', () => {
     await connection.untilClosed()
   })
 
-  test('of body bytes: the connection closes as soon as the rest has come', async () => {
+  test('the connection closes as soon as the rest of a body over bodyBytesMax has arrived', async () => {
     await restart({ bodyBytesMax: 1000 })
     const connection = await http.connect()
     // So the timer that would close it later never fires.
@@ -177,7 +177,7 @@ describe('a limit', () => {
     }
   })
 
-  test('of all bodies at a time: more are refused, and room comes back', async () => {
+  test('bodiesBytesMax rejects further large bodies until a pending body releases its memory', async () => {
     await restart({ bodiesBytesMax: 100_000 })
     const half = await http.connect()
     const request = requestText('PUT', '/v2/keys/half', 'value='.padEnd(90_000, 'x'))
@@ -195,40 +195,43 @@ describe('a limit', () => {
     )
   })
 
-  test.each(['GET', 'HEAD', 'PUT', 'POST', 'DELETE'])('of a key, its length and its depth: %s', async (method) => {
-    await restart({ keyBytesMax: 100, keySegmentsMax: 20 })
-    const added = method === 'POST' ? { bytes: 21, segments: 1 } : { bytes: 0, segments: 0 }
-    const form = method.startsWith('P') ? 'value=x' : undefined
-    const long = `/${'é'.repeat(10)}${'k'.repeat(79 - added.bytes)}`
-    const deep = '/d'.repeat(20 - added.segments)
-    for (const [key, limit] of [
-      [encodeURI(long), 'keyBytesMax'],
-      [deep, 'keySegmentsMax'],
-    ]) {
-      for (const slash of ['', '/'])
-        expect((await http.ask(method, `/v2/keys${key}${slash}`, form)).status).not.toBe(400)
-      const connection = await http.connect()
-      connection.send(requestText(method, `/v2/keys${key}${limit === 'keyBytesMax' ? 'k' : '/d'}`, form))
-      const refused = parseAnswer(await connection.answer(method === 'HEAD'))
-      expect(refused.status).toBe(400)
-      if (method !== 'HEAD') {
-        expect(JSON.parse(refused.body)).toMatchObject({
-          errorCode: 209,
-          cause: expect.stringMatching(`^the key is too .*: at most (100 bytes|20 levels) .*\\(${limit} reached\\)$`),
-        })
+  test.each(['GET', 'HEAD', 'PUT', 'POST', 'DELETE'])(
+    'keyBytesMax and keySegmentsMax reject a %s whose key is too long or too deep',
+    async (method) => {
+      await restart({ keyBytesMax: 100, keySegmentsMax: 20 })
+      const added = method === 'POST' ? { bytes: 21, segments: 1 } : { bytes: 0, segments: 0 }
+      const form = method.startsWith('P') ? 'value=x' : undefined
+      const long = `/${'é'.repeat(10)}${'k'.repeat(79 - added.bytes)}`
+      const deep = '/d'.repeat(20 - added.segments)
+      for (const [key, limit] of [
+        [encodeURI(long), 'keyBytesMax'],
+        [deep, 'keySegmentsMax'],
+      ]) {
+        for (const slash of ['', '/'])
+          expect((await http.ask(method, `/v2/keys${key}${slash}`, form)).status).not.toBe(400)
+        const connection = await http.connect()
+        connection.send(requestText(method, `/v2/keys${key}${limit === 'keyBytesMax' ? 'k' : '/d'}`, form))
+        const refused = parseAnswer(await connection.answer(method === 'HEAD'))
+        expect(refused.status).toBe(400)
+        if (method !== 'HEAD') {
+          expect(JSON.parse(refused.body)).toMatchObject({
+            errorCode: 209,
+            cause: expect.stringMatching(`^the key is too .*: at most (100 bytes|20 levels) .*\\(${limit} reached\\)$`),
+          })
+        }
+        expect(parseAnswer(await connection.send(requestText('GET', '/version')).answer()).status).toBe(200)
       }
-      expect(parseAnswer(await connection.send(requestText('GET', '/version')).answer()).status).toBe(200)
-    }
-  })
+    },
+  )
 
-  test('of head bytes: 431, and the end', async () => {
+  test('headers over headBytesMax get 431, and the connection closes', async () => {
     await restart({ headBytesMax: 4096 })
     const connection = await http.connect()
     connection.send(`GET /v2/keys/k HTTP/1.1\r\nHost: a\r\nX: ${'x'.repeat(5000)}\r\n\r\n`)
     expect(parseAnswer(await connection.untilClosed()).status).toBe(431)
   })
 
-  test('of requests in flight: one more is refused at once, reads of one key are not', async () => {
+  test('inFlightMax rejects further writes and quorum reads at once, but not local reads of one key', async () => {
     await restart({ inFlightMax: 2 })
     http.member.holds = true
     const waiting = [await http.connect(), await http.connect()]
@@ -248,7 +251,7 @@ describe('a limit', () => {
     expect((await http.ask('PUT', '/v2/keys/k')).status).toBe(200)
   })
 
-  test('of connections: one more is closed, and served when another has gone', async () => {
+  test('connectionsMax closes an extra connection, and accepts a new one after another closes', async () => {
     await restart({ connectionsMax: 1 })
     const first = await http.connect()
     expect(parseAnswer(await first.send(requestText('GET', '/version')).answer()).status).toBe(200)
@@ -258,7 +261,7 @@ describe('a limit', () => {
     await eventually('room', async () => (await http.ask('GET', '/version')).status === 200)
   })
 
-  test('of connections: counts those of all listeners, and the log hears of it once a second', async () => {
+  test('connectionsMax applies across all listeners, and rejections are logged once per second', async () => {
     await http.close()
     const warnings: { refused?: number }[] = []
     const log = { debug() {}, info() {}, error() {}, warn: (fields: object) => warnings.push(fields) }
@@ -273,7 +276,7 @@ describe('a limit', () => {
     expect(warnings[2]?.refused).toBe(3)
   })
 
-  test('of patience: a request that is only half sent is given up', async () => {
+  test('an incomplete request times out with 408, while an idle connection stays open', async () => {
     await restart({ headMsMax: 50, requestMsMax: 100, timeoutCheckIntervalMs: 20 })
     const idle = await http.connect()
     await idle.send(requestText('GET', '/version')).answer()
@@ -287,7 +290,7 @@ describe('a limit', () => {
   })
 })
 
-test('answers are counted, refused ones as failures', async () => {
+test('metrics count received requests, and count rejected ones as failures', async () => {
   await http.close()
   const metrics = new Metrics()
   const limits = { inFlightMax: 1, listingsMax: 0, keySegmentsMax: 2, bodyBytesMax: 20 }
@@ -322,8 +325,8 @@ test('answers are counted, refused ones as failures', async () => {
   ])
 })
 
-describe('a client that goes away', () => {
-  test('before its answer does no harm', async () => {
+describe('client disconnects', () => {
+  test('a write is still applied if its client disconnects before the response', async () => {
     http.member.holds = true
     const connection = await http.connect()
     connection.send(requestText('PUT', '/v2/keys/k', 'value=x'))
@@ -336,8 +339,8 @@ describe('a client that goes away', () => {
   })
 })
 
-describe('close', () => {
-  test('answers what is in flight, refuses what is new, and ends idle connections', async () => {
+describe('HttpServer.close', () => {
+  test('finishes in-flight requests, refuses new connections and closes idle ones', async () => {
     http.member.holds = true
     const idle = await http.connect()
     await idle.send(requestText('GET', '/version')).answer()
@@ -355,7 +358,7 @@ describe('close', () => {
     await closed
   })
 
-  test('does not wait longer than it was told to', async () => {
+  test('closes busy connections when the grace period ends', async () => {
     http.member.holds = true
     const busy = await http.connect()
     busy.send(requestText('PUT', '/v2/keys/k', 'value=x'))
@@ -365,7 +368,7 @@ describe('close', () => {
   })
 })
 
-test('a connection that cannot be accepted is a line in the log, and not the end of the process', async () => {
+test('an accept error is logged once and does not crash the process', async () => {
   const lines: string[] = []
   const log = { debug() {}, info() {}, warn: (_fields: object, message: string) => lines.push(message), error() {} }
   const listeners = new Listeners({
@@ -382,8 +385,8 @@ test('a connection that cannot be accepted is a line in the log, and not the end
   await listeners.close(0)
 })
 
-describe('listen', () => {
-  test('takes several URLs, and all or none', async () => {
+describe('HttpServer.listen', () => {
+  test('listens on several URLs, and on none of them if one fails', async () => {
     const member = new FakeMember()
     const log = { debug() {}, info() {}, warn() {}, error() {} }
     const { HttpServer } = await import('../../../src/http/server.ts')

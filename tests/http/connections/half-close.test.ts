@@ -1,4 +1,7 @@
-/** A client that closes its sending side gets its answers and then the end, whichever way its requests take. Watches are released. */
+/**
+ * Tests that a client that half-closes its connection gets its responses and then EOF, both on the fast path and through node:http. Pending
+ * watches are released.
+ */
 import { describe, expect, test } from 'vitest'
 import { type BothWays, NOT_PLAIN, startBothWays, type Transport } from '../../support/both-ways.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -26,7 +29,7 @@ async function statusesOf(connection: RawConnection): Promise<string> {
   return [...connection.text.matchAll(/HTTP\/1\.1 (\d+)/g)].map(([, status]) => status).join(' ')
 }
 
-describe.for<Transport>(['tcp', 'shared port', 'tls'])('over %s', (transport) => {
+describe.for<Transport>(['tcp', 'shared port', 'tls'])('half-closed connections over %s', (transport) => {
   test.for([
     ['a plain write', PUT, '', '201'],
     ['a write that is not plain', OTHER_PUT, '', '201'],
@@ -36,14 +39,14 @@ describe.for<Transport>(['tcp', 'shared port', 'tls'])('over %s', (transport) =>
     ['a plain request behind a write', PUT, GET, '201 200'],
     ['several requests behind a write', PUT, OTHER_PUT + GET, '201 200 200'],
     ['a write before half a request', OTHER_PUT, 'GET /v2/ke', '201'],
-  ] as const)('%s is answered', async ([, first, behind, statuses]) => {
+  ] as const)('the server responds to %s', async ([, first, behind, statuses]) => {
     const ways = await startBothWays(transport)
     const connection = await halfClose(ways, first, behind)
     ways.member.release()
     expect(await statusesOf(connection)).toBe(statuses)
   })
 
-  test('a quorum read that finds a directory only after the end is answered', async () => {
+  test('the server responds to a quorum read that finds a directory only after the half-close', async () => {
     const ways = await startBothWays(transport)
     const connection = await halfClose(ways, requestText('GET', '/v2/keys/d?quorum=true'))
     ways.member.apply({ kind: 'set', path: '/d', value: '', dir: true, ttl: undefined, refresh: false })
@@ -52,7 +55,7 @@ describe.for<Transport>(['tcp', 'shared port', 'tls'])('over %s', (transport) =>
     expect(connection.text).toContain('"dir":true')
   })
 
-  test('a watch that waits is released', async () => {
+  test('a pending watch is released', async () => {
     const { member, connect } = await startBothWays(transport)
     const connection = (await connect()).send(WATCH)
     await eventually('the watcher', () => member.store.watchers.count === 1)
@@ -61,7 +64,7 @@ describe.for<Transport>(['tcp', 'shared port', 'tls'])('over %s', (transport) =>
     await eventually('no watcher', () => member.store.watchers.count === 0)
   })
 
-  test('a watch that begins after the end is released', async () => {
+  test('a pipelined watch that starts after the half-close is released', async () => {
     const ways = await startBothWays(transport)
     const connection = await halfClose(ways, OTHER_PUT, WATCH)
     ways.member.release()

@@ -1,4 +1,7 @@
-/** Requests that node:http cannot read are read again, on the connection they came on, and none of that outlives it. */
+/**
+ * Tests the fallback for requests that node:http cannot parse. They are parsed again on the same connection, and no state of the fallback
+ * outlives that connection.
+ */
 
 import { once } from 'node:events'
 import { createConnection } from 'node:net'
@@ -20,8 +23,8 @@ beforeEach(async () => {
 
 afterEach(() => http.close())
 
-describe('a connection goes on', () => {
-  test('after a request that had to be read again, and after many', async () => {
+describe('connection reuse after the parser fallback', () => {
+  test('keeps serving requests after many requests that needed the fallback', async () => {
     const connection = await http.connect()
     for (let n = 0; n < 50; n += 1) {
       connection.send(n % 2 === 0 ? RAW : FOO)
@@ -31,7 +34,7 @@ describe('a connection goes on', () => {
     }
   })
 
-  test('with what came behind such a request in the same packet, and its body', async () => {
+  test('keeps the body of a fallback request, and the next request in the same packet', async () => {
     const connection = await http.connect()
     const put = `PUT /v2/keys/\xc3\xa4 HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 8\r\n\r\nvalue=\xc3\xb6`
     connection.send(put + requestText('GET', '/v2/keys/none'))
@@ -39,7 +42,7 @@ describe('a connection goes on', () => {
     expect(parseAnswer(await connection.answer()).status).toBe(404)
   })
 
-  test('to carry streams', async () => {
+  test('streams watch events for a request that needed the fallback', async () => {
     const connection = await http.connect()
     connection.send('GET /v2/keys/\xc3\xa4?wait=true&stream=true HTTP/1.1\r\nHost: a\r\n\r\n')
     await connection.until('the head', (text) => text.includes('\r\n\r\n'))
@@ -52,8 +55,8 @@ describe('a connection goes on', () => {
   })
 })
 
-describe('a connection ends', () => {
-  test('on both sides when the client closes it', async () => {
+describe('connection shutdown after the parser fallback', () => {
+  test('the server closes its side when the client closes', async () => {
     const connection = await http.connect()
     connection.send(RAW)
     await connection.answer()
@@ -61,7 +64,7 @@ describe('a connection ends', () => {
     await connection.untilClosed()
   })
 
-  test('when the server is told to close', async () => {
+  test('the connection closes when the server shuts down', async () => {
     const connection = await http.connect()
     connection.send(RAW)
     await connection.answer()
@@ -69,7 +72,7 @@ describe('a connection ends', () => {
     await connection.untilClosed()
   })
 
-  test('when a line cannot be read the second time either', async () => {
+  test('the connection closes with 400 when the fallback cannot parse the request line either', async () => {
     for (const line of [
       'GET v2/\xc3\xa4 HTTP/1.1',
       'GET /\xc3\xa4\x01 HTTP/1.1',
@@ -83,7 +86,7 @@ describe('a connection ends', () => {
     }
   })
 
-  test('after the answers to earlier requests, when bytes behind them are no request', async () => {
+  test('the connection closes after the pending response when unparsable bytes follow a request', async () => {
     for (const behind of [RAW, FOO, CONNECT, CONNECT + FOO, 'nonsense\r\n\r\n']) {
       const connection = await http.connect()
       http.member.holds = true
@@ -101,7 +104,7 @@ describe('a connection ends', () => {
   })
 })
 
-test('behind a stream CONNECT is not answered, and the stream goes on until its client goes', async () => {
+test('a CONNECT pipelined after a stream gets no response, and the stream continues until the client closes', async () => {
   const connection = await http.connect()
   connection.send(requestText('GET', '/v2/keys/s?wait=true&stream=true') + CONNECT + FOO)
   await connection.until('the head', (text) => text.includes('\r\n\r\n'))
@@ -113,7 +116,7 @@ test('behind a stream CONNECT is not answered, and the stream goes on until its 
   await eventually('the watcher to be gone', () => http.member.store.watchers.count === 0)
 })
 
-test('several answers that are owed before CONNECT all come', async () => {
+test('all requests pipelined before a CONNECT get their responses', async () => {
   const connection = await http.connect()
   http.member.holds = true
   connection.send(requestText('PUT', '/v2/keys/a', 'value=1') + requestText('PUT', '/v2/keys/b', 'value=2') + CONNECT)
@@ -125,7 +128,7 @@ test('several answers that are owed before CONNECT all come', async () => {
   expect(text.match(/HTTP\/1\.1 /g)).toHaveLength(2)
 })
 
-test('garbage behind an answer that is not read yet waits for it once', async () => {
+test('repeated garbage after an unread response causes no process warning about leaked listeners', async () => {
   const warnings: Error[] = []
   const onWarning = (warning: Error): void => void warnings.push(warning)
   process.on('warning', onWarning)
@@ -142,7 +145,7 @@ test('garbage behind an answer that is not read yet waits for it once', async ()
   process.off('warning', onWarning)
 })
 
-test('a client that keeps its side open after the last answer keeps no place', async () => {
+test('a client that stays half-open after the last response does not count toward connectionsMax', async () => {
   await http.close()
   http = await startHttp({ limits: { connectionsMax: 1 } })
   const socket = createConnection({ port: http.port, host: '127.0.0.1', allowHalfOpen: true })
@@ -157,7 +160,7 @@ test('a client that keeps its side open after the last answer keeps no place', a
   socket.destroy()
 })
 
-test('a request that is read again is counted as one connection', async () => {
+test('a connection that uses the fallback counts once toward connectionsMax', async () => {
   await http.close()
   http = await startHttp({ limits: { connectionsMax: 2 } })
   const [one, other] = [await http.connect(), await http.connect()]
@@ -169,7 +172,7 @@ test('a request that is read again is counted as one connection', async () => {
   expect(parseAnswer(await other.answer()).status).toBe(405)
 })
 
-test('of a request whose coding is refused nothing is done, and the answer is all that comes', async () => {
+test('a request with an unsupported Transfer-Encoding gets only an error response and is not executed', async () => {
   const connection = await http.connect()
   connection.send('PUT /v2/keys/k?value=x HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip\r\n\r\n')
   const text = await connection.untilClosed()
@@ -177,7 +180,7 @@ test('of a request whose coding is refused nothing is done, and the answer is al
   expect(http.member.store.tree.find('/k')).toBeUndefined()
 })
 
-test('a coding in a request of HTTP/1.0 is refused: readers differ in where it ends', async () => {
+test('rejects Transfer-Encoding in an HTTP/1.0 request, because parsers disagree on where the body ends', async () => {
   const connection = await http.connect()
   connection.send(
     'PUT /v2/keys/k HTTP/1.0\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\nTransfer-Encoding: chunked\r\n\r\n7\r\nvalue=5\r\n0\r\n\r\n',
@@ -186,7 +189,7 @@ test('a coding in a request of HTTP/1.0 is refused: readers differ in where it e
   expect(http.member.store.tree.find('/k')).toBeUndefined()
 })
 
-test('a client that resets its connection behind CONNECT costs nothing but that connection', async () => {
+test('a connection reset after CONNECT does not crash the server', async () => {
   const connection = await http.connect()
   connection.send(requestText('GET', '/v2/keys/s?wait=true&stream=true') + CONNECT)
   await connection.until('the head', (text) => text.includes('\r\n\r\n'))

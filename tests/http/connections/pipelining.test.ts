@@ -1,4 +1,4 @@
-/** Requests that a client sends without waiting for the answers before: each is carried out after the one before. */
+/** Tests HTTP pipelining: each request on a connection runs only after the previous one has finished. */
 
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -41,7 +41,7 @@ const STORY = [
 ].join('')
 const TOLD = ['201 1', '200 1', '200 2', '200 2', '200', '404 100', '201 3', '200 1', '200']
 
-test('a read sees the write that was sent before it, however long that takes', async () => {
+test('a read sees the write pipelined before it, however long the write takes', async () => {
   const http = await server()
   http.member.holds = true
   const connection = await http.connect()
@@ -56,7 +56,7 @@ test('a read sees the write that was sent before it, however long that takes', a
 })
 
 test.each(['/version', '/v2/members', '/v2/auth/enable', '/muster/v1/status', '/nowhere'])(
-  '%s waits for what was sent before it',
+  'GET %s waits for the request pipelined before it',
   async (path) => {
     const http = await server()
     http.member.holds = true
@@ -74,7 +74,7 @@ test.each(['/version', '/v2/members', '/v2/auth/enable', '/muster/v1/status', '/
   },
 )
 
-test('a long poll holds what is behind it', async () => {
+test('a long poll blocks the requests pipelined after it', async () => {
   const http = await server()
   const connection = await http.connect()
   connection.send(requestText('GET', '/v2/keys/f?wait=true') + requestText('PUT', '/v2/keys/g', 'value=1'))
@@ -84,7 +84,7 @@ test('a long poll holds what is behind it', async () => {
   expect(await answers(connection, 2)).toEqual(['200 2', '201 1'])
 })
 
-test('what waits on a connection that is reset is not carried out', async () => {
+test('queued requests are not executed after the connection is reset', async () => {
   const http = await server()
   http.member.holds = true
   const connection = await http.connect()
@@ -105,7 +105,7 @@ test.each([
     'a request that breaks off',
     'PUT /v2/keys/h HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n',
   ],
-])('all before %s are answered, and the connection ends', async (_, nonsense) => {
+])('responds to all earlier requests and then closes when the next bytes are %s', async (_, nonsense) => {
   const http = await server()
   http.member.holds = true
   const connection = await http.connect()
@@ -123,7 +123,7 @@ test.each([
 test.each([
   ['head', 'GET /v2/keys/g HTTP/1.1\r\nHo'],
   ['body', 'PUT /v2/keys/g HTTP/1.1\r\nHost: a\r\nContent-Length: 50\r\n\r\nvalue='],
-])('a client that leaves in the middle of a %s behind a watch leaves no watcher', async (_, half) => {
+])("removes the watcher when the client disconnects in the middle of the next request's %s", async (_, half) => {
   const http = await server()
   const connection = await http.connect()
   connection.send(requestText('GET', '/v2/keys/f?wait=true') + half)
@@ -134,7 +134,7 @@ test.each([
   await eventually('no watcher to be left', () => http.member.store.watchers.count === 0)
 })
 
-test('an answer that has begun when nonsense comes is finished, and the connection ends', async () => {
+test('finishes a response in progress when malformed bytes arrive, then closes the connection', async () => {
   const http = await server()
   const connection = await http.connect()
   connection.send(requestText('GET', '/v2/keys/f?wait=true', undefined, NOT_PLAIN))
@@ -146,7 +146,7 @@ test('an answer that has begun when nonsense comes is finished, and the connecti
   expect(await connection.untilClosed()).toBe('')
 })
 
-test('of those who send without end only so much is read, and all of it is answered in the end', async () => {
+test('stops reading when too many requests are queued, and eventually responds to all of them', async () => {
   const count = 50_000
   const request = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n'
   let read = 0
@@ -179,7 +179,7 @@ test('of those who send without end only so much is read, and all of it is answe
 })
 
 describe.skipIf(!isEtcdInstalled())('etcd 3.4', () => {
-  test('says the same', { timeout: 60_000 }, async () => {
+  test('returns the same responses to the pipelined requests', { timeout: 60_000 }, async () => {
     const etcd = await startEtcd()
     onTestFinished(() => etcd.end())
     await exchange(etcd.port, requestText('DELETE', '/v2/keys/f'))

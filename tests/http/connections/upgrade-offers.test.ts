@@ -1,4 +1,4 @@
-/** An offer to upgrade changes nothing: the requests behind it are answered, wherever the packets end. */
+/** Tests that an `Upgrade` header is ignored, and that later requests get responses wherever the packet boundaries fall. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { serveStatus } from '../../../src/agents/status-server.ts'
 import { ConsoleServer } from '../../../src/server/console-proxy/console-server.ts'
@@ -105,8 +105,8 @@ describe.for([
   ['a member whose port also speaks TLS', () => startMember('shared port')],
   ['a proxy', startProxy],
   ['a console server', startConsole],
-] as const)('%s', ([, start]) => {
-  test(`responds as it does without the offer, wherever the bytes are split (seed ${SEED})`, async () => {
+] as const)('Upgrade requests sent to %s', ([, start]) => {
+  test(`the response is the same as without the Upgrade header, wherever the bytes are split (seed ${SEED})`, async () => {
     const target = await start()
     const { base } = target
     const random = new Prng(SEED)
@@ -135,13 +135,13 @@ describe.for([
     }
   })
 
-  test('answers every pipelined request that makes an offer', async () => {
+  test('every pipelined request with an Upgrade header gets a response', async () => {
     const target = await start()
     const pair = head(`GET ${target.base}/version`, H2C) + head('GET /nowhere', WEBSOCKET)
     expect(await play(target, [pair.repeat(50)], 100)).toBe(Array(50).fill('200 404').join(' '))
   })
 
-  test('responds to an unsupported transfer encoding as it does without the offer', async () => {
+  test('an unsupported transfer encoding gets the same response as without the Upgrade header', async () => {
     const target = await start()
     const path = `POST ${target.base}/v2/members`
     const next = head('GET /version', H2C)
@@ -150,7 +150,7 @@ describe.for([
     expect(await play(target, [encoded, `0\r\n\r\n${next}`], 2)).toBe(withoutOffer)
   })
 
-  test('closes the connection if the bytes after an offer are not HTTP', async () => {
+  test('the server returns 400 and closes if the bytes after an Upgrade request are not HTTP', async () => {
     const target = await start()
     const chunked = head(`PUT ${target.base}/v2/keys/a`, `${H2C}${FORM}Transfer-Encoding: chunked\r\n`)
     for (const [first, second] of [
@@ -164,7 +164,7 @@ describe.for([
   })
 })
 
-test('a body that is too large gets its 413, and the connection closes', async () => {
+test('an Upgrade request with an oversized body gets 413, and the connection closes', async () => {
   const target = { ...(await startBothWays('tcp')), base: '' }
   const body = 'x'.repeat(2 * 1024 * 1024)
   const packets = [
@@ -174,7 +174,7 @@ test('a body that is too large gets its 413, and the connection closes', async (
   expect(await play(target, packets, 2)).toBe('413 closed')
 })
 
-test('the status server of an agent answers the request behind a refused one', async () => {
+test("an agent's status server responds to the request that follows a rejected Upgrade request", async () => {
   const server = await serveStatus({ host: '127.0.0.1', port: 0 }, { status: () => '{}' })
   onTestFinished(() => server.close())
   const target = targetAt(new URL(`http://127.0.0.1:${server.port}`), '')

@@ -1,4 +1,4 @@
-/** Consul's API on one member: what it lists, what it refuses, when it answers, and to whom. */
+/** Tests the Consul API on one member: listings, unsupported requests, blocking queries and access control. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { ServiceInstance } from '../../../src/catalog/record.ts'
@@ -29,7 +29,7 @@ async function rig(limits: Partial<HttpLimits> = {}) {
   }
 }
 
-test('tags, attributes, weights, states and reasons stand where Consul has them, and filters select', async () => {
+test("maps tags, attributes, weights, statuses and reasons to Consul's fields, and filters by tag and status", async () => {
   const { get, announce } = await rig()
   announce('web', 'a', { tags: ['V2', 'eu'], attrs: { team: 'shop' }, weight: 7, agent: 'host1' })
   announce('web', 'b', { tags: ['v2'], status: 'warning' })
@@ -64,7 +64,7 @@ test('tags, attributes, weights, states and reasons stand where Consul has them,
   expect(await get('health/service/none')).toMatchObject({ status: 200, body: [] })
 })
 
-test('what is not supported gets a sentence, and is never ignored', async () => {
+test('rejects unsupported or invalid parameters and endpoints with an explanation', async () => {
   const { get } = await rig()
   for (const [target, status, sentence] of [
     ['health/service/web?filter=Service.Port==1', 400, /"filter".*ServiceTags.*Service.Port/],
@@ -94,7 +94,7 @@ test('what is not supported gets a sentence, and is never ignored', async () => 
   expect((await get('keys/a')).status).toBe(404)
 })
 
-test('a query waits through heartbeats and changes of other services, and is answered by a change of its own', async () => {
+test('a blocking query returns when its service changes, and ignores heartbeats and other services', async () => {
   const { get, announce, member, waiting } = await rig()
   announce('web', 'a')
   const { index } = await get('health/service/web')
@@ -116,7 +116,7 @@ test('a query waits through heartbeats and changes of other services, and is ans
   expect(answers.map((answer) => answer.index)).toEqual([changedAt, changedAt, member.storeIndex])
 })
 
-test('an index of another member is kept, one of another cluster is answered at once, and only consistent needs a leader', async () => {
+test("accepts another member's index, returns at once for a future index, and needs a leader only for fresh reads", async () => {
   const { get, announce, member } = await rig()
   announce('web', 'a')
   const { index } = await get('health/service/web')
@@ -138,7 +138,7 @@ test('an index of another member is kept, one of another cluster is answered at 
   expect((await get('status/leader')).body).toBe('')
 })
 
-test('waiting queries and large answers are bounded; a client that leaves is forgotten, and the others are answered at the end', async () => {
+test('limits blocking queries and response size, drops disconnected clients, and responds to the rest on shutdown', async () => {
   const { get, announce, waiting, server, member } = await rig({ watchersMax: 2, catalogBytesMax: 5_000 })
   for (let at = 0; at < 20; at += 1) announce('large', `${at}`)
   expect((await get('health/service/large')).status).toBe(503)
@@ -153,7 +153,7 @@ test('waiting queries and large answers are bounded; a client that leaves is for
   expect([(await staying).status, await leaving]).toEqual([200, 'left'])
 })
 
-test('a login or a token shows the services that its user may read, and a query that waits loses them with the right', async () => {
+test('lists only the services that the user may read, and a blocking query returns when access is revoked', async () => {
   const { url, as } = await startWithUsersOn(['/services/web/*'])
   const root = as('root:r')
   for (const name of ['web', 'secret']) await root.set(`/services/${name}/a`, '10.0.0.5:80')
@@ -184,7 +184,7 @@ test('a login or a token shows the services that its user may read, and a query 
   expect(await answerAfter('users/al')).toMatchObject({ status: 403 })
 })
 
-test('a filter selects by names, tags and metadata, on every listing', async () => {
+test('the filter parameter selects by name, tag and metadata on every listing', async () => {
   const { get, announce } = await rig()
   for (const [id, more] of Object.entries(FILTERED)) announce('web', id, more)
   announce('db', 'x')
@@ -209,7 +209,7 @@ test('a filter selects by names, tags and metadata, on every listing', async () 
   }
 })
 
-test('more queries than may be in flight are woken and confirmed together', async () => {
+test('blocking queries that wake together all get consistent results, even beyond inFlightMax', async () => {
   const { get, announce, waiting } = await rig({ inFlightMax: 1 })
   announce('web', 'a')
   const { index } = await get('health/service/web')
@@ -223,19 +223,22 @@ test('more queries than may be in flight are woken and confirmed together', asyn
     expect(headers.get('x-consul-effective-consistency')).toBe('consistent')
 })
 
-test.for([1, 200])('an unchanged service of %i is rendered once, and every change shows at once', async (size) => {
-  const { get, announce, catalog } = await rig()
-  for (let id = 0; id < size; id++) announce('web', `i${id}`)
-  const passing = async () => (await get('health/service/web?passing')).body
-  const first = await passing()
-  const read = vi.spyOn(catalog.service('web').instances[0], 'read')
-  announce('other', 'a')
-  announce('web', 'i0')
-  expect([await passing(), read.mock.calls]).toEqual([first, []])
-  expect((await get('health/state/critical')).body).toEqual([])
-  announce('web', 'i0', { status: 'critical' })
-  expect([(await passing()).length, (await get('health/state/critical')).body.length]).toEqual([size - 1, 1])
-  catalog.drop()
-  announce('web', 'i0')
-  expect([(await passing()).length, (await get('health/state/critical')).body.length]).toEqual([size, 0])
-})
+test.for([1, 200])(
+  'caches the response for an unchanged service of %i instances, and reflects every change at once',
+  async (size) => {
+    const { get, announce, catalog } = await rig()
+    for (let id = 0; id < size; id++) announce('web', `i${id}`)
+    const passing = async () => (await get('health/service/web?passing')).body
+    const first = await passing()
+    const read = vi.spyOn(catalog.service('web').instances[0], 'read')
+    announce('other', 'a')
+    announce('web', 'i0')
+    expect([await passing(), read.mock.calls]).toEqual([first, []])
+    expect((await get('health/state/critical')).body).toEqual([])
+    announce('web', 'i0', { status: 'critical' })
+    expect([(await passing()).length, (await get('health/state/critical')).body.length]).toEqual([size - 1, 1])
+    catalog.drop()
+    announce('web', 'i0')
+    expect([(await passing()).length, (await get('health/state/critical')).body.length]).toEqual([size, 0])
+  },
+)

@@ -1,4 +1,4 @@
-/** Consul's key-value API on one member: what it shows, when it answers, and to whom. */
+/** Tests the Consul key-value API on one member: listings, blocking queries and access control. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { putRole, putToken, putUser } from '../../../src/auth/records.ts'
 import { hashToken, newToken } from '../../../src/auth/token-text.ts'
@@ -36,7 +36,7 @@ async function rig(keys, limits = {}) {
 
 const transaction = (changes) => ({ kind: 'transaction', conditions: [], changes, note: '' })
 
-test('directories are no keys, and a hidden name shows only if it is spelled out', async () => {
+test('does not return directories as keys, and returns a hidden key only if the request names it', async () => {
   const { get, set } = await rig(['/a/b', '/a/_h/x', '/a/_h/_y', '/a/_hh', '/a/only/_z', '/a_b', '/_top'])
   set('/a/empty', '', { dir: true })
   for (const [target, expected] of [
@@ -52,7 +52,7 @@ test('directories are no keys, and a hidden name shows only if it is spelled out
   }
 })
 
-test('a raw value is never a page', async () => {
+test('serves a raw value as sandboxed plain text, never as HTML', async () => {
   const { get, set } = await rig([])
   set('/page.html', '<html><p>hello')
   expect(Object.fromEntries((await get('page.html?raw')).headers)).toMatchObject({
@@ -62,7 +62,7 @@ test('a raw value is never a page', async () => {
   })
 })
 
-test('writes are told what to use, and only consistent reads need a leader', async () => {
+test('writes get 501 with a hint to use muster set, and only consistent reads need a leader', async () => {
   const { get, member } = await rig(['/a'])
   for (const method of ['PUT', 'DELETE']) {
     expect(await get('a?cas=0', { method, body: 'x' })).toMatchObject({
@@ -75,7 +75,7 @@ test('writes are told what to use, and only consistent reads need a leader', asy
   expect(answers.map(({ status }) => status)).toEqual([200, 200, 500, 400])
 })
 
-test('a query waits through renewals and other keys, and ends at a write, an expiry and the removal of a parent', async () => {
+test("a blocking query ignores renewals and other keys, and returns on a write, an expiry or a parent's deletion", async () => {
   const { get, set, after, member, server } = await rig(['/c/shop/a'])
   const target = 'c/shop/?keys'
   const { index } = await get(target)
@@ -97,7 +97,7 @@ test('a query waits through renewals and other keys, and ends at a write, an exp
   expect((await after('c/new?raw', () => set('/c/new', 'here'))).body).toBe('here')
 })
 
-test('an answer shows one moment, though keys change while it is rendered', async () => {
+test('a response is a consistent snapshot even if keys change while it is rendered', async () => {
   const keys = ['/a/1', '/a/2', '/a/z/3']
   const { get, member } = await rig(keys)
   const stringify = JSON.stringify
@@ -111,13 +111,13 @@ test('an answer shows one moment, though keys change while it is rendered', asyn
   }
 })
 
-test('an index that a forced recovery has skipped is answered at once', async () => {
+test('returns at once for an index that a forced recovery has skipped', async () => {
   const { get, member } = await rig(['/a/b'])
   addIndexGap(member.store.tree, 1000)
   expect((await get('a/?recurse&index=500')).index).toBe(1000)
 })
 
-test('keys, bytes and waiting queries are bounded, and a stop answers those that wait', async () => {
+test('limits keys, bytes and blocking queries, and responds to blocked queries on shutdown', async () => {
   const { get, set, after, server } = await rig(['/a/1', '/a/2', '/a/3'], {
     consulKeysMax: 3,
     catalogBytesMax: 500,
@@ -135,7 +135,7 @@ test('keys, bytes and waiting queries are bounded, and a stop answers those that
   expect(last.body).toHaveLength(3)
 })
 
-test('a token sees and waits for only the keys of its user, and loses them at once', async () => {
+test("a token reads and waits for only its user's keys, and permission changes apply at once", async () => {
   const { get, set, after, member } = await rig(['/c/shop/a', '/c/shop-admin/a', '/c/one', '/c/one2', '/c/_h'])
   const change = (...puts) => member.apply({ kind: 'access', prevAuthIndex: member.store.auth.index, puts })
   const role = (name, ...read) => putRole({ role: name, permissions: { kv: { read, write: [] } } })

@@ -1,4 +1,4 @@
-/** Bodies of users and roles, as Go reads and writes them. */
+/** Tests that user and role JSON is decoded and encoded as Go does it. */
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -24,7 +24,7 @@ function whole(pieces: Chunks): string {
   }
 }
 
-describe('a body', () => {
+describe('decoding request bodies', () => {
   test.each([
     ['{"user":"a"}', userInput('a')],
     [' \t\r\n{"user":"a"}', userInput('a')],
@@ -38,7 +38,7 @@ describe('a body', () => {
     ['null and more', userInput('')],
     ['{}', userInput('')],
     ['{"user":null,"__proto__":1,"constructor":{}}', userInput('')],
-  ])('%s is read', (text, expected) => {
+  ])('decodes the user body %s', (text, expected) => {
     expect(decodeUser(text)).toEqual(expected)
   })
 
@@ -63,7 +63,7 @@ describe('a body', () => {
     '{"roles":{}}',
     '{"password":{}}',
     '{"user":"a\n"}',
-  ])('%j is not', (text) => {
+  ])('rejects the user body %j', (text) => {
     expect(decodeUser(text)).toBeUndefined()
   })
 
@@ -76,18 +76,18 @@ describe('a body', () => {
       roleInput('r', { grant: rights(null), revoke: rights(null, []) }),
     ],
     ['{"role":"r","grant":{"kv":null}}', roleInput('r', { grant: rights(null) })],
-  ])('of a role, %s is read', (text, expected) => {
+  ])('decodes the role body %s', (text, expected) => {
     expect(decodeRole(text)).toEqual(expected)
   })
 
   test.each(['{"permissions":[]}', '{"grant":{"kv":[]}}', '{"revoke":{"kv":{"read":"/a"}}}', '{"grant":true}'])(
-    'of a role, %s is not',
+    'rejects the role body %s',
     (text) => {
       expect(decodeRole(text)).toBeUndefined()
     },
   )
 
-  test('of any text is read or refused, and never breaks', () => {
+  test('never throws on random text', () => {
     const piece = fc.constantFrom(
       '{',
       '}',
@@ -116,15 +116,15 @@ describe('a body', () => {
     )
   })
 
-  test('nested as deep as a body is long is refused or read without harm', () => {
+  test('handles very deep nesting without throwing', () => {
     const depth = 300_000
     expect(decodeUser(`{"x":${'['.repeat(depth)}${']'.repeat(depth)},"user":"a"}`)?.user ?? 'a').toBe('a')
     expect(decodeUser('{"x":'.repeat(depth))).toBeUndefined()
   })
 })
 
-describe('an answer', () => {
-  test('tells a list that was never given from an empty one', () => {
+describe('encoding responses', () => {
+  test('distinguishes a null list from an empty list', () => {
     expect(renderUser({ user: 'a', hash: 'secret', roles: null })).toBe('{"user":"a","roles":null}')
     expect(renderUser({ user: 'a', hash: 'secret', roles: [] })).toBe('{"user":"a","roles":[]}')
     expect(renderRole({ role: 'r', permissions: rights(null, []) })).toBe(
@@ -132,7 +132,7 @@ describe('an answer', () => {
     )
   })
 
-  test('never shows a hash', () => {
+  test('never includes a password hash', () => {
     const user = { user: 'a', hash: 'secret', roles: ['r'] }
     const texts = [
       renderUser(user),
@@ -143,7 +143,7 @@ describe('an answer', () => {
     expect(texts[1]).toBe('{"user":"a"}')
   })
 
-  test('is read as what it was', () => {
+  test('an encoded role decodes to the same role', () => {
     const list = fc.option(fc.array(fc.string({ unit: 'grapheme', maxLength: 5 }), { maxLength: 3 }), { nil: null })
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), list, list, (role, read, write) => {
@@ -156,7 +156,7 @@ describe('an answer', () => {
   })
 })
 
-test('a user or a role that goes while all are listed is left out', () => {
+test('a user or role that is deleted during a listing is omitted', () => {
   const rig = new AuthRig()
   for (const name of ['a', 'b', 'c']) {
     rig.user(name)

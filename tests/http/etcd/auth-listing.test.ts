@@ -1,4 +1,4 @@
-/** Users and roles in full: long answers, made and sent a little at a time. */
+/** Tests long listings of users and roles, which are rendered and sent incrementally. */
 
 import { afterEach, expect, test } from 'vitest'
 import { putRole, putUser } from '../../../src/auth/records.ts'
@@ -26,7 +26,7 @@ function put(...puts: readonly { readonly key: string; readonly value: string | 
 
 afterEach(() => http.close())
 
-test('a long list of users is whole, sorted, and keeps nobody else waiting', async () => {
+test('a long user listing is complete and sorted, and does not block other requests', async () => {
   await withMany(1)
   const listing = await http.connect()
   listing.send(requestText('GET', '/v2/auth/users'))
@@ -45,7 +45,7 @@ test('a long list of users is whole, sorted, and keeps nobody else waiting', asy
   expect(new Set(users.map(({ roles }) => roles.map(({ role }) => role).join()))).toEqual(new Set(['r']))
 })
 
-test('a short list has its length, however busy the member is', async () => {
+test('a short listing has a Content-Length, even when the time slice is zero', async () => {
   http = await startHttp({ limits: { sliceMsMax: 0 } })
   for (let n = 0; n < 20; n += 1) put(putUser({ user: `u${n}`, hash: '', roles: null }))
   const { headers, body } = await http.ask('GET', '/v2/auth/users')
@@ -53,7 +53,7 @@ test('a short list has its length, however busy the member is', async () => {
   expect(JSON.parse(body).users).toHaveLength(20)
 })
 
-test('one user with many roles, and many roles, are made in slices too', async () => {
+test('listing many roles, or a user with many roles, does not block other requests', async () => {
   await withMany(0)
   const roles = Array.from({ length: 50 }, (_, n) => `r${n}`)
   put(...roles.map((role) => putRole({ role, permissions: { kv: { read: [`/${'x'.repeat(5000)}`], write: null } } })))
@@ -73,7 +73,7 @@ test('one user with many roles, and many roles, are made in slices too', async (
   }
 })
 
-test('more listings than may be made at a time are refused, and those that nobody reads are let go', async () => {
+test('returns 503 for too many concurrent listings, and drops listings that their clients do not read', async () => {
   await withMany(5)
   const idle = await Promise.all(Array.from({ length: LISTINGS_MAX }, () => http.connect()))
   for (const { socket } of idle) socket.pause()

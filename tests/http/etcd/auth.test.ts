@@ -1,4 +1,4 @@
-/** Auth on a server: what transcripts cannot show. */
+/** Tests auth behavior on a server that the transcript tests cannot cover. */
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { hashPassword } from '../../../src/auth/password.ts'
@@ -45,7 +45,7 @@ beforeEach(async () => {
 
 afterEach(() => http.close())
 
-test('who asks for a lock is judged when the whole request is there', async () => {
+test('checks permissions for a lock request after its whole body has arrived', async () => {
   put(putRole({ role: 'al', permissions: { kv: { read: ['/*'], write: ['/*'] } } }))
   expect((await ask('GET', '/v2/keys/none', [basic('al')])).status).toBe(404)
   const connection = await http.connect()
@@ -59,7 +59,7 @@ test('who asks for a lock is judged when the whole request is there', async () =
 })
 
 describe('a watch', () => {
-  test('needs its right when it begins, and ends when its user is removed', async () => {
+  test('requires read permission to start, and ends when its user is deleted', async () => {
     expect((await ask('GET', '/v2/keys/al?wait=true')).status).toBe(401)
     expect((await ask('GET', '/v2/keys/al?wait=true', [basic('al', 'wrong')])).status).toBe(401)
     const connection = await http.connect()
@@ -70,7 +70,7 @@ describe('a watch', () => {
     expect(await connection.untilClosed()).not.toContain('/al/x/y')
   })
 
-  test('whose login is checked while the server begins to end is ended with it', { timeout: 60_000 }, async () => {
+  test('is closed if the server shuts down while its password is being checked', { timeout: 60_000 }, async () => {
     slowDownHashes()
     const others = await Promise.all(Array.from({ length: 4 }, () => http.connect()))
     for (const [at, other] of others.entries()) {
@@ -84,14 +84,14 @@ describe('a watch', () => {
     await closed
   })
 
-  test('of all below needs a prefix', async () => {
+  test('requires a prefix permission if it is recursive', async () => {
     put(putRole({ role: 'al', permissions: { kv: { read: ['/al'], write: [] } } }))
     expect((await ask('GET', '/v2/keys/al?wait=true&recursive=true', [basic('al')])).status).toBe(401)
   })
 })
 
-describe('a request whose login is remembered', () => {
-  test('is answered at once, in order with others of its connection', async () => {
+describe('a request with a cached login', () => {
+  test('gets its response in order with the other requests on its connection', async () => {
     await ask('GET', '/v2/keys/al', [basic('al')])
     const connection = await http.connect()
     const get = (target: string, ...headers: string[]) => requestText('GET', target, undefined, headers)
@@ -101,8 +101,8 @@ describe('a request whose login is remembered', () => {
   })
 })
 
-describe('a change made through another member', () => {
-  test('counts here at once', async () => {
+describe('auth changes made through another member', () => {
+  test('take effect on this member immediately', async () => {
     expect((await ask('GET', '/v2/keys/al', [basic('al')])).status).toBe(404)
     put(putUser({ user: 'al', hash: hashes['al'] as string, roles: [] }))
     expect((await ask('GET', '/v2/keys/al', [basic('al')])).status).toBe(401)
@@ -114,7 +114,7 @@ describe('a change made through another member', () => {
     ['deletes an administrator', () => ({ key: 'users/boss', value: undefined })],
     ['takes the role root away', () => putUser({ user: 'boss', hash: hashes['root'] as string, roles: [] })],
     ['changes the password', () => putUser({ user: 'boss', hash: hashes['al'] as string, roles: ['root'] })],
-  ])('that %s ends an administration under way', async (_what, change) => {
+  ])('a change that %s makes a pending admin request fail with 401', async (_what, change) => {
     put(putUser({ user: 'boss', hash: hashes['root'] as string, roles: ['root'] }))
     http.member.holds = true
     const connection = await http.connect()
@@ -132,7 +132,7 @@ describe('a change made through another member', () => {
     ['has its administrator show who they are', [basic('root')], 201],
     ['turns away whoever shows nothing', [], 401],
     ['turns away whoever is no administrator', [basic('al')], 401],
-  ])('that turns auth on under an administration %s', async (_what, headers, expected) => {
+  ])('enabling auth during a pending admin request %s', async (_what, headers, expected) => {
     put({ key: 'enabled', value: undefined })
     http.member.holds = true
     const connection = await http.connect()
@@ -144,7 +144,7 @@ describe('a change made through another member', () => {
     expect(http.member.store.auth.get('roles', 'r') !== undefined).toBe(expected === 201)
   })
 
-  test('at the same moment costs neither of both', async () => {
+  test('two concurrent grants to the same user both take effect', async () => {
     http.member.holds = true
     const [a, b] = [await http.connect(), await http.connect()]
     const grant = (role: string) =>
@@ -161,8 +161,8 @@ describe('a change made through another member', () => {
   })
 })
 
-describe('when the cluster does not answer', () => {
-  test('a change is 500, while what is there is shown and judged', async () => {
+describe('auth requests when the cluster times out', () => {
+  test('a change returns 500, while reads and permission checks still work', async () => {
     http.member.refusal = 'MUSTER_TIMEOUT'
     const failed = await ask('PUT', '/v2/auth/roles/r', [basic('root')], '{"role":"r"}')
     expect([failed.status, failed.body]).toEqual([500, '{"message":"Internal Server Error"}'])
@@ -171,20 +171,20 @@ describe('when the cluster does not answer', () => {
   })
 })
 
-describe('bounds', () => {
-  test('a change that finds a queue full is told which', async () => {
+describe('limits on auth requests', () => {
+  test('the error for a change that hits a full queue names the limit', async () => {
     http.member.refusal = 'MUSTER_OVERLOADED'
     const { status, body } = await ask('PUT', '/v2/auth/roles/r', [basic('root')], '{"role":"r"}')
     expect([status, body]).toEqual([500, expect.stringContaining('(waitingBytesMax reached)')])
   })
 
-  test('a body that is too long is refused, and nothing of it is looked at', async () => {
+  test('an oversized body gets 413', async () => {
     const long = `{"role":"r","permissions":{"kv":{"read":["${'x'.repeat(1024 * 1024)}"]}}}`
     const { status, body } = await ask('PUT', '/v2/auth/roles/r', [basic('root')], long)
     expect([status, body]).toEqual([413, '{"message":"auth: The request body is too large"}'])
   })
 
-  test('a body that comes beside too many others is not called too long: it may be sent again', async () => {
+  test('a body gets a retryable 503, not 413, when too many bodies are in flight', async () => {
     const whole = '{"role":"r"}'.padEnd(1024 * 1024)
     const text = requestText('PUT', '/v2/auth/roles/r', whole, [basic('root')])
     const answers = Array.from({ length: 17 }, async () => (await http.connect()).send(text.slice(0, -1)).answer())
@@ -193,13 +193,13 @@ describe('bounds', () => {
     expect((await ask('PUT', '/v2/auth/roles/r', [basic('root')], '{"role":"r"}')).status).toBe(201)
   })
 
-  test('a record that would be too long is refused', async () => {
+  test('a role whose stored record would be too large gets 413', async () => {
     const long = `{"role":"r","permissions":{"kv":{"read":["${'x'.repeat(300 * 1024)}"]}}}`
     const { status, body } = await ask('PUT', '/v2/auth/roles/r', [basic('root')], long)
     expect([status, body]).toEqual([413, '{"message":"auth: The record is too large"}'])
   })
 
-  test('a login too many is told so: 300 for keys, 503 for administration', async () => {
+  test('a full password queue gives error code 300 on the keys API and status 503 on the auth API', async () => {
     slowDownHashes()
     await http.close()
     http = await startHttp({ limits: { passwordsWaitingMax: 0 } })
@@ -217,8 +217,8 @@ describe('bounds', () => {
   })
 })
 
-describe('an empty pattern', () => {
-  test('is kept, covers nothing and breaks nothing', async () => {
+describe('an empty permission pattern', () => {
+  test('is accepted, matches no key and does not break the user listing', async () => {
     const role = '{"role":"e","permissions":{"kv":{"read":[""],"write":[""]}}}'
     expect((await ask('PUT', '/v2/auth/roles/e', [basic('root')], role)).status).toBe(201)
     put(putUser({ user: 'al', hash: hashes['al'] as string, roles: ['e', ''] }))
@@ -229,8 +229,8 @@ describe('an empty pattern', () => {
   })
 })
 
-describe('what is not a key but writes or shows keys', () => {
-  test('locks of 0.4 are judged as the keys that they are', async () => {
+describe('access control outside /v2/keys', () => {
+  test('etcd 0.4 locks use the permissions of their underlying keys', async () => {
     expect((await ask('POST', '/mod/v2/lock/l?value=v&ttl=10')).status).toBe(401)
     expect((await ask('GET', '/mod/v2/lock/l', [basic('al')])).status).toBe(401)
     expect((await ask('POST', '/mod/v2/lock/l?value=v&ttl=10', [basic('root')])).status).toBe(200)
@@ -238,13 +238,13 @@ describe('what is not a key but writes or shows keys', () => {
     expect((await ask('GET', '/mod/v2/lock/l')).status).toBe(200)
   })
 
-  test('the export is for root', async () => {
+  test('only root may export', async () => {
     expect((await ask('GET', '/muster/v1/export')).status).toBe(401)
     expect((await ask('GET', '/muster/v1/export', [basic('al')])).status).toBe(401)
     expect((await ask('GET', '/muster/v1/export', [basic('root')])).status).toBe(200)
   })
 
-  test('hidden users and roles are listed: nobody shall have rights that root does not see', async () => {
+  test('users and roles whose names start with an underscore are listed, so that root sees all permissions', async () => {
     put(
       putUser({ user: '_hid', hash: '', roles: null }),
       putRole({ role: '_hid', permissions: { kv: { read: [], write: [] } } }),
@@ -254,7 +254,7 @@ describe('what is not a key but writes or shows keys', () => {
   })
 })
 
-test('a snapshot that is installed brings its own users', async () => {
+test('installing a snapshot replaces the users and auth state', async () => {
   const other = new FakeMember()
   other.apply({ kind: 'auth', prevAuthIndex: 0, puts: [] })
   for (let count = 0; count < 20; count += 1) other.apply(undefined as never)
@@ -269,7 +269,7 @@ describe('/muster/v1/user', () => {
     return [status, JSON.parse(body) as unknown]
   }
 
-  test('tells whoever asks as whom they are taken, and tells a wrong password from a missing right', async () => {
+  test("returns the caller's user and roles, or 401 for wrong or missing credentials", async () => {
     const role = { role: 'al', permissions: { kv: { read: ['/mine'], write: null } } }
     put(putRole(role))
     expect(await said(basic('al'))).toEqual([200, { enabled: true, user: 'al', roles: [role] }])
@@ -279,7 +279,7 @@ describe('/muster/v1/user', () => {
     expect(await said()).toEqual(refused)
   })
 
-  test('says where nobody needs a login', async () => {
+  test('returns enabled: false when auth is disabled', async () => {
     put({ key: 'enabled', value: 'false' })
     expect(await said()).toEqual([200, { enabled: false }])
   })

@@ -1,4 +1,4 @@
-/** `/debug/vars` and `/config/local/log`, alone and beside a real etcd. */
+/** Tests `/debug/vars` and `/config/local/log`, and compares them with a real etcd. */
 import { execFileSync } from 'node:child_process'
 import { rm } from 'node:fs/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -36,12 +36,12 @@ describe('/config/local/log', () => {
     ['i', 'info'],
     ['DEBUG', 'debug'],
     ['T', 'trace'],
-  ])('%s means %s', async (name, level) => {
+  ])('maps the level name %s to %s', async (name, level) => {
     expect(await putLevel(http.port, JSON.stringify({ lEVEL: name }))).toBe('HTTP/1.1 204 No Content\r\n\r\n')
     expect(levels).toEqual([level])
   })
 
-  test('what is no level changes nothing', async () => {
+  test('returns 400 for an invalid body or level, and does not change the level', async () => {
     for (const [body, message] of [
       ['', 'Invalid json body'],
       ['x', 'Invalid json body'],
@@ -59,7 +59,7 @@ describe('/config/local/log', () => {
 })
 
 describe('/debug/vars', () => {
-  test('shows the process and its part in raft', async () => {
+  test('returns process information and the Raft status', async () => {
     const { member } = http
     Object.assign(member, {
       raft: { vote: undefined, lastIndex: 9, progress: [{ id: '2b', matchIndex: 5, nextIndex: 7, state: 'probe' }] },
@@ -88,7 +88,7 @@ describe('/debug/vars', () => {
     expect(vars.cmdline).toEqual(process.argv)
   })
 
-  test('of a follower knows nobody’s progress', async () => {
+  test('returns no replication progress on a follower', async () => {
     http.member.leads = false
     http.member.knowsLeader = false
     const vars = JSON.parse((await http.ask('GET', '/debug/vars')).body)
@@ -96,7 +96,7 @@ describe('/debug/vars', () => {
   })
 })
 
-test('both are 404 with a slash at the end, and 405 for other methods', async () => {
+test('debug endpoints return 404 with a trailing slash, and 405 for unsupported methods', async () => {
   expect((await http.ask('GET', '/debug/vars/')).status).toBe(404)
   expect((await http.ask('POST', '/debug/vars')).headers['allow']).toBe('GET')
   const refused = await http.ask('GET', LOG)
@@ -104,7 +104,9 @@ test('both are 404 with a slash at the end, and 405 for other methods', async ()
 })
 
 describe.skipIf(!isInstalled())('etcd 3.4', () => {
-  test('answers levels alike, and shows the same variables', { timeout: 60_000 }, async () => {
+  test('responds to log level requests like muster, and has the same debug variables', {
+    timeout: 60_000,
+  }, async () => {
     const data = await makeScratchDir()
     const port = await freePort()
     const url = `http://127.0.0.1:${port}`

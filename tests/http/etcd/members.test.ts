@@ -1,4 +1,4 @@
-/** Changing the members over HTTP: every status, as etcd 3.4 has it. */
+/** Tests membership changes over HTTP. Every status code matches etcd 3.4. */
 import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { putUser } from '../../../src/auth/records.ts'
 import type { MembershipChangeResult } from '../../../src/http/ports.ts'
@@ -36,20 +36,25 @@ const NOT_THE_FORM = 'the body is not JSON of the form {"peerURLs":["http://host
 const fails = (reason: Extract<MembershipChangeResult, { ok: false }>['reason']): MembershipChangeResult =>
   reason === 'failed' ? { ok: false, reason, why: 'b (b2) was "away"' } : { ok: false, reason }
 
-describe('POST', () => {
-  test.each(['', '/', '/anything/at/all', '/leader'])('adds a member, whatever follows the path: %s', async (path) => {
-    const answer = await ask('POST', path, GOOD)
-    expect(answer.status).toBe(201)
-    expect(answer.body).toBe('{"id":"abc123","name":"","peerURLs":["http://a:2380","http://b:2380"],"clientURLs":[]}\n')
-    expect(http.member.memberChanges.asked).toEqual([['add', ['http://a:2380', 'http://b:2380']]])
-  })
+describe('POST /v2/members', () => {
+  test.each(['', '/', '/anything/at/all', '/leader'])(
+    'adds a member and ignores the path suffix "%s"',
+    async (path) => {
+      const answer = await ask('POST', path, GOOD)
+      expect(answer.status).toBe(201)
+      expect(answer.body).toBe(
+        '{"id":"abc123","name":"","peerURLs":["http://a:2380","http://b:2380"],"clientURLs":[]}\n',
+      )
+      expect(http.member.memberChanges.asked).toEqual([['add', ['http://a:2380', 'http://b:2380']]])
+    },
+  )
 
   test.each([
     ['peerUrlExists', '409 {"message":"membership: peerURL exists"}'],
     ['idExists', '409 {"message":"membership: ID exists"}'],
     ['idRemoved', '500 {"message":"Internal Server Error"}'],
     ['failed', '500 {"message":"b (b2) was \\"away\\""}'],
-  ] as const)('that ends as %s is answered %s', async (reason, answer) => {
+  ] as const)('maps the failure %s to %s', async (reason, answer) => {
     http.member.memberChanges.answer = fails(reason)
     expect(await said('POST', '', GOOD)).toBe(answer)
   })
@@ -75,7 +80,7 @@ describe('POST', () => {
         `URL address does not have the form "host:port": http://${rest}`,
       ],
     ),
-  ])('of %s is answered 400: %s', async (body, message) => {
+  ])('returns 400 for the body %s: %s', async (body, message) => {
     const answer = await ask('POST', '', body)
     expect(answer.status).toBe(400)
     expect(JSON.parse(answer.body)).toEqual({ message })
@@ -87,21 +92,21 @@ describe('POST', () => {
     ['Application/json', 'Application/json'],
     ['', ''],
     ['TEXT/plain; charset=utf-8', 'text/plain'],
-  ])('of type "%s" is answered 415', async (type, shown) => {
+  ])('returns 415 for the Content-Type "%s"', async (type, shown) => {
     const message = `Bad Content-Type ${shown}, accept application/json`
     expect(await said('POST', '', GOOD, type)).toBe(`415 ${JSON.stringify({ message })}`)
   })
 
-  test('of a type with a parameter is taken', async () => {
+  test('accepts a Content-Type with a parameter', async () => {
     expect((await ask('POST', '', GOOD, 'Application/JSON ; charset=utf-8')).status).toBe(201)
   })
 
-  test('of a body that is too long is refused, and nothing is kept of it', async () => {
+  test('returns 413 for an oversized body', async () => {
     const body = `{"peerURLs":["http://${'a'.repeat(1024 * 1024)}:1"]}`
     expect((await ask('POST', '', body)).status).toBe(413)
   })
 
-  test('that comes beside too many others is not called too long: it may be sent again', async () => {
+  test('returns a retryable 503, not 413, when too many bodies are in flight', async () => {
     await useOwnServer()
     const text = requestText('POST', '/v2/members', GOOD.padEnd(1024 * 1024), ['Content-Type: application/json'])
     const answers = Array.from({ length: 5 }, async () => (await http.connect()).send(text.slice(0, -1)).answer())
@@ -111,8 +116,8 @@ describe('POST', () => {
   })
 })
 
-describe('DELETE', () => {
-  test('removes a member, its id in any spelling', async () => {
+describe('DELETE /v2/members', () => {
+  test('removes a member, and accepts an id with leading zeros or upper case', async () => {
     const answer = await ask('DELETE', '/00ABCdef')
     expect(`${answer.status} ${answer.body}`).toBe('204 ')
     expect(http.member.memberChanges.asked).toEqual([['remove', 'abcdef']])
@@ -122,27 +127,30 @@ describe('DELETE', () => {
     ['idNotFound', '404 {"message":"No such member: ab"}'],
     ['idRemoved', '410 {"message":"Member permanently removed: ab"}'],
     ['failed', '500 {"message":"b (b2) was \\"away\\""}'],
-  ] as const)('that ends as %s is answered %s', async (reason, answer) => {
+  ] as const)('maps the failure %s to %s', async (reason, answer) => {
     http.member.memberChanges.answer = fails(reason)
     expect(await said('DELETE', '/0AB')).toBe(answer)
   })
 
-  test.each(['/zz', '/12345678901234567', '/leader', '/a/b'])('of %s finds nobody', async (path) => {
-    expect(await said('DELETE', path)).toBe(`404 {"message":"No such member: ${path.slice(1)}"}`)
-    expect(http.member.memberChanges.asked).toEqual([])
-  })
+  test.each(['/zz', '/12345678901234567', '/leader', '/a/b'])(
+    'returns 404 for the invalid member id %s',
+    async (path) => {
+      expect(await said('DELETE', path)).toBe(`404 {"message":"No such member: ${path.slice(1)}"}`)
+      expect(http.member.memberChanges.asked).toEqual([])
+    },
+  )
 
-  test('names whom it does not find as the path is meant, not as it is escaped', async () => {
+  test('shows the percent-decoded id in the 404 message', async () => {
     expect(await said('DELETE', '%2Fx%22%C3%A4')).toBe('404 {"message":"No such member: x\\"ä"}')
   })
 
-  test('of nobody is not allowed', async () => {
+  test('returns 405 without a member id', async () => {
     for (const path of ['', '/']) expect(await said('DELETE', path)).toBe('405 Method Not Allowed\n')
   })
 })
 
-describe('PUT', () => {
-  test('moves a member', async () => {
+describe('PUT /v2/members', () => {
+  test("updates a member's peer URLs", async () => {
     expect(await said('PUT', '/ab', GOOD)).toBe('204 ')
     expect(http.member.memberChanges.asked).toEqual([['update', 'ab', ['http://a:2380', 'http://b:2380']]])
   })
@@ -151,12 +159,12 @@ describe('PUT', () => {
     ['idNotFound', '404 {"message":"No such member: ab"}'],
     ['peerUrlExists', '409 {"message":"membership: peerURL exists"}'],
     ['idRemoved', '500 {"message":"Internal Server Error"}'],
-  ] as const)('that ends as %s is answered %s', async (reason, answer) => {
+  ] as const)('maps the failure %s to %s', async (reason, answer) => {
     http.member.memberChanges.answer = fails(reason)
     expect(await said('PUT', '/ab', GOOD)).toBe(answer)
   })
 
-  test('looks at the id first, and then at the body', async () => {
+  test('validates the id before the body', async () => {
     expect(await said('PUT', '', '{', 'text/plain')).toBe('405 Method Not Allowed\n')
     expect(await said('PUT', '/zz', '{', 'text/plain')).toBe('404 {"message":"No such member: zz"}')
     expect((await ask('PUT', '/ab', '{', 'text/plain')).status).toBe(415)
@@ -165,13 +173,13 @@ describe('PUT', () => {
 })
 
 test.each(['['.repeat(900_000), '['.repeat(400_000) + ']'.repeat(400_000)])(
-  'deep nesting is refused: %#',
+  'returns 400 for a deeply nested body (case %#)',
   async (body) => {
     expect(await said('POST', '', body)).toBe(`400 ${JSON.stringify({ message: NOT_THE_FORM })}`)
   },
 )
 
-test('an administrator who is none any more when the body has come changes nothing', async () => {
+test("refuses the change if the caller's credentials become invalid while the body is being sent", async () => {
   await useOwnServer()
   const put = (path: string, body: string) =>
     exchange(http.port, requestText('PUT', path, body, ['Content-Type: application/json']))
@@ -196,7 +204,7 @@ test('an administrator who is none any more when the body has come changes nothi
   expect(http.member.memberChanges.asked).toEqual([])
 })
 
-test('auth that is turned on while a body comes is asked for what came with it', async () => {
+test("checks the request's credentials if auth is enabled while the body is being sent", async () => {
   await useOwnServer()
   const put = (path: string, body: string) =>
     exchange(http.port, requestText('PUT', path, body, ['Content-Type: application/json']))

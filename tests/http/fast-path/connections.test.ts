@@ -1,7 +1,7 @@
 /**
- * Plain requests are answered as `node:http` has them answered, byte for byte, and connections pass from one to the other at any point.
+ * Tests that the fast path returns the same bytes as `node:http`, and that a connection can switch between the two at any point.
  *
- * `TEST_SEED=n` plays a failed run again.
+ * `TEST_SEED=n` replays a failed run.
  */
 
 import { setImmediate as nextPass } from 'node:timers/promises'
@@ -26,7 +26,7 @@ afterEach(async () => {
 })
 
 test.for(['tcp', 'tls'] as const)(
-  `over %s, ${ROUNDS} requests from seed ${SEED} on have the same answers both ways`,
+  `over %s, ${ROUNDS} random requests (seed ${SEED}) get the same response from the fast path and node:http`,
   { timeout: 120_000 },
   async (transport) => {
     const random = new Prng(SEED)
@@ -61,7 +61,7 @@ test.for(['tcp', 'tls'] as const)(
   },
 )
 
-test('what comes behind a write waits for it, plain or not', async () => {
+test('requests pipelined after a write wait for it, whether or not they use the fast path', async () => {
   const { member } = http
   const writes: (() => void)[] = []
   const write = member.write.bind(member)
@@ -80,7 +80,7 @@ test('what comes behind a write waits for it, plain or not', async () => {
 })
 
 test.for(['tcp', 'tls'] as const)(
-  'over %s, Connection: close has the same answers both ways, and then the end',
+  'over %s, the fast path and node:http send the same response to Connection: close, then close',
   async (transport) => {
     const [fast, control] = [await startBothWays(transport), await startBothWays(transport)]
     for (const body of ['value=1', `value=${'x'.repeat(3000)}`]) {
@@ -94,7 +94,7 @@ test.for(['tcp', 'tls'] as const)(
   },
 )
 
-test('what comes behind a request that ends its connection is not carried out', async () => {
+test('does not execute a request pipelined after one with Connection: close', async () => {
   http.member.holds = true
   const connection = (await http.connect()).send(requestText('PUT', '/v2/keys/a', 'value=1', ['Connection: close']))
   await eventually('the write to be there', () => http.member.held.length === 1)
@@ -105,7 +105,7 @@ test('what comes behind a request that ends its connection is not carried out', 
   expect((await http.ask('GET', '/v2/keys/b')).status).toBe(404)
 })
 
-test('a request that comes in pieces is served', async () => {
+test('serves a request that arrives in several packets', async () => {
   const connection = await http.connect()
   const text = requestText('PUT', '/v2/keys/a', 'value=1')
   for (const piece of [text.slice(0, 10), text.slice(10, -3), text.slice(-3)]) {
@@ -115,17 +115,14 @@ test('a request that comes in pieces is served', async () => {
   expect(parseAnswer(await connection.answer()).status).toBe(201)
 })
 
-test.for(['PUT', 'get'])(
-  'a %s whose first packet fills the buffer of the socket is read to its end',
-  async (method) => {
-    const connection = await http.connect()
-    // Both ends are in this process, so all of it waits in the kernel before the server reads the first 64 KiB.
-    connection.socket.end(requestText(method, '/v2/keys/a', `value=${'x'.repeat(100_000)}`))
-    expect(parseAnswer(await connection.untilClosed()).status).toBe(method === 'PUT' ? 201 : 405)
-  },
-)
+test.for(['PUT', 'get'])('reads a whole %s request whose first packet fills the socket buffer', async (method) => {
+  const connection = await http.connect()
+  // Both ends are in this process, so all of it waits in the kernel before the server reads the first 64 KiB.
+  connection.socket.end(requestText(method, '/v2/keys/a', `value=${'x'.repeat(100_000)}`))
+  expect(parseAnswer(await connection.untilClosed()).status).toBe(method === 'PUT' ? 201 : 405)
+})
 
-test('at the end what is under way is answered, with the end announced, and idle connections are closed', async () => {
+test('shutdown closes idle connections and finishes in-flight requests with Connection: close', async () => {
   const { member, server } = http
   const writes: (() => void)[] = []
   const write = member.write.bind(member)
@@ -142,14 +139,14 @@ test('at the end what is under way is answered, with the end announced, and idle
   await closed
 })
 
-test('a connection on which nothing comes is ended as node:http does it', async () => {
+test('a connection that sends nothing times out with 408, as in node:http', async () => {
   const impatient = await startHttp({ limits: { headMsMax: 50, requestMsMax: 50, timeoutCheckIntervalMs: 20 } })
   const connection = await impatient.connect()
   expect((await connection.untilClosed()).split('\r\n')[0]).toBe('HTTP/1.1 408 Request Timeout')
   await impatient.close()
 })
 
-test('code that throws costs its request the answer, and nothing else', async () => {
+test('an exception in a handler returns 500 for that request and does not affect later ones', async () => {
   const { member } = http
   const { write } = member
   member.write = () => {

@@ -1,9 +1,9 @@
-/** One pass of the loop serves a bounded number of requests, and hardly any while clients connect. */
+/** Tests that one event loop iteration serves a bounded number of requests, and very few while clients are connecting. */
 import { setImmediate as nextPass } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { Pacer } from '../../../src/http/fast-path/pacer.ts'
 
-test('requests are served in their order: the first at once, then 64 in a pass, and 2 in one that accepted a connection', async () => {
+test('serves requests in order: the first at once, then 64 per event loop iteration, or 2 after an accept', async () => {
   const pacer = new Pacer()
   const all = Array.from({ length: 100 }, (_, n) => n)
   const served: number[] = []
@@ -18,7 +18,7 @@ test('requests are served in their order: the first at once, then 64 in a pass, 
   expect(served).toEqual(all)
 })
 
-test('a client that asks again as soon as it is answered waits for the end of the pass', async () => {
+test('a request sent right after the previous response waits for the end of the event loop iteration', async () => {
   const pacer = new Pacer()
   let served = 0
   const eager = {

@@ -1,4 +1,4 @@
-/** What counts as a plain request, and that everything a little out of the way does not. */
+/** Tests which requests the fast path parses itself. Any unusual request goes to `node:http`. */
 import { expect, test } from 'vitest'
 import { FastPathParser } from '../../../src/http/fast-path/request.ts'
 
@@ -25,11 +25,11 @@ test.each([
     `DELETE /v2/keys/a/ HTTP/1.1\r\n${HEAD}Content-Length: 0\r\n\r\n`,
     { method: 'DELETE', path: '/a/', query: '', body: '' },
   ],
-])('%j is plain', (text, request) => {
+])('the fast path parses %j', (text, request) => {
   expect(read(text)).toEqual({ ...request, kind: 'keys', authorization: '', isLast: false })
 })
 
-test('credentials are those of each request, and not those of the one before', () => {
+test('does not reuse the Authorization header of the previous request', () => {
   const reader = new FastPathParser()
   const shown = (line: string) =>
     reader.read(Buffer.from(`GET /v2/keys/a HTTP/1.1\r\n${HEAD}${line}\r\n`))?.authorization
@@ -62,11 +62,11 @@ test.each([
   ],
   ['another protocol', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n`],
   ['a wish to a proxy', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Proxy-Connection: close\r\n\r\n`],
-])('%s leaves the connection to node:http', (_, text) => {
+])('hands the connection over to node:http for this request: %s', (_, text) => {
   expect(read(text)).toBeUndefined()
 })
 
-test('a head that came before is known again, and no other is taken for it', () => {
+test('reuses cached headers only for a request with identical headers', () => {
   const reader = new FastPathParser()
   const put = (length: number, body: string) =>
     reader.read(Buffer.from(`PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: ${length}\r\n\r\n${body}`))
@@ -88,6 +88,6 @@ test.each([
   ],
   ['a body of no type', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}Content-Length: 1\r\n\r\na`],
   ['a large body', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 30000\r\n\r\n${'a'.repeat(30_000)}`],
-])('%s takes a detour', (_, text) => {
+])('routes a single request through node:http if it has %s', (_, text) => {
   expect(read(text)).toMatchObject({ kind: 'routed', missingBytes: 0 })
 })

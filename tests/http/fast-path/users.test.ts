@@ -1,7 +1,8 @@
 /**
- * The fast path with users on and over TLS: it serves those who are known and may, with the answers of `node:http`, and nobody else.
+ * Tests the fast path with auth enabled and over TLS. It serves only authenticated, authorized callers, with the same responses as
+ * `node:http`.
  *
- * `TEST_SEED=n` plays a failed run again.
+ * `TEST_SEED=n` replays a failed run.
  */
 
 import { scryptSync } from 'node:crypto'
@@ -62,7 +63,7 @@ async function statusOf(connection: RawConnection, target: string, headers: read
 }
 
 test.for<Transport>(['tcp', 'tls', 'certificates'])(
-  `over %s, ${ROUNDS} requests of users from seed ${SEED} on have the same answers both ways`,
+  `over %s with auth, ${ROUNDS} random requests (seed ${SEED}) match between the fast path and node:http`,
   { timeout: 60_000 },
   async (transport) => {
     const random = new Prng(SEED)
@@ -92,7 +93,7 @@ test.for<[string, AuthPut]>([
   ['a removed user', { key: 'users/al', value: undefined }],
   ['a revoked role', putUser({ user: 'al', hash: hashOf('pw'), roles: [] })],
   ['a revoked permission', putRole({ role: 'al', permissions: { kv: { read: [], write: ['/a'] } } })],
-])('%s counts from the next request of a connection on', async ([, put]) => {
+])('%s takes effect on the next request of an open connection', async ([, put]) => {
   const ways = await startWithUsers('tcp')
   expect(await statusOf(await ways.connect(), '/v2/keys/a', login('al'))).toBe(404)
   const connection = await ways.connect()
@@ -102,7 +103,7 @@ test.for<[string, AuthPut]>([
   expect(await statusOf(connection, '/v2/keys/a', login('al'))).toBe(401)
 })
 
-test('the user of a certificate is served, until there is no such user', async () => {
+test('serves the user named in a client certificate until that user is deleted', async () => {
   const ways = await startWithUsers('certificates')
   const connection = await ways.connect('al')
   expect(await statusOf(connection, '/v2/keys/a')).toBe(404)
@@ -111,14 +112,14 @@ test('the user of a certificate is served, until there is no such user', async (
   expect(await statusOf(connection, '/v2/keys/a')).toBe(401)
 })
 
-test('who may read a key may not read all below it, nor write it', async () => {
+test('read permission on a key allows neither a recursive read nor a write', async () => {
   const ways = await startWithUsers('certificates')
   expect(await statusOf(await ways.connect('al'), '/v2/keys/a?recursive=true')).toBe(401)
   const writer = (await ways.connect('al')).send(requestText('DELETE', '/v2/keys/a'))
   expect(parseAnswer(await writer.answer()).status).toBe(401)
 })
 
-test('a damaged record of TLS ends its connection', async () => {
+test('a corrupt TLS record closes the connection', async () => {
   const { port, server } = await startBothWays('tls')
   const under = createConnection({ port, host: '127.0.0.1' })
   const secure = connectTls({ socket: under, ca: authority.cert, host: '127.0.0.1', allowHalfOpen: true })

@@ -1,4 +1,4 @@
-/** When events go to the sockets of streams, by a clock that only writes move. */
+/** Tests when events are written to the sockets of watch streams. The clock is fake, and writes advance it. */
 
 import type { ServerResponse } from 'node:http'
 import fc from 'fast-check'
@@ -29,7 +29,7 @@ function streamAfterWrite(writeMs: number) {
   return { written, send, fanOut, sink }
 }
 
-test('while writing is cheap, each event leaves in its own pass', () => {
+test('writes each event without delay while socket writes are fast', () => {
   const { written, send } = streamAfterWrite(0)
   send('b')
   expect(written).toEqual(['a', 'b'])
@@ -38,7 +38,7 @@ test('while writing is cheap, each event leaves in its own pass', () => {
 test.each([
   [4, 4],
   [500, 10],
-])('after writes that took %i ms, the events of the next %i ms share one', (writeMs, restMs) => {
+])('after writes that took %i ms, batches the events of the next %i ms into one write', (writeMs, restMs) => {
   const { written, send } = streamAfterWrite(writeMs)
   send('b')
   vi.advanceTimersByTime(restMs - 1)
@@ -48,13 +48,13 @@ test.each([
   expect(written).toEqual(['a', 'bc'])
 })
 
-test('a rest never fills the buffer of a stream', () => {
+test("flushes early so that the batching delay never fills a stream's buffer", () => {
   const { written, send } = streamAfterWrite(10)
   send('b'.repeat(20_000))
   expect(written).toHaveLength(2)
 })
 
-test('a watcher that catches up does not wait for the rest', () => {
+test('a watcher that is catching up skips the batching delay', () => {
   const { written, send, fanOut, sink } = streamAfterWrite(10)
   send('b')
   void fanOut.ready(sink)
@@ -97,7 +97,7 @@ function valuesOf(writes: readonly string[]): string[] {
   return writes.map((text) => Array.from(text.matchAll(/"value":"(\w*)"/g), ([, value]) => value).join(''))
 }
 
-test('a lone event goes to many streams in slices, without a rest', () => {
+test('writes a single event to many streams in time slices, with no delay between slices', () => {
   const { written, send, pass } = crowd(5)
   send('a')
   for (const served of [2, 4, 5]) {
@@ -106,7 +106,7 @@ test('a lone event goes to many streams in slices, without a rest', () => {
   }
 })
 
-test('so it does to many long polls', () => {
+test('writes a single event to many long polls in time slices', () => {
   const { written, sinks, fanOut, pass } = crowd(5)
   for (const { response } of sinks) fanOut.finish(response, eventOf('a'))
   for (const served of [2, 4, 5]) {
@@ -115,7 +115,7 @@ test('so it does to many long polls', () => {
   }
 })
 
-test('while events keep coming, slices rest, and the events share writes', () => {
+test('while events keep arriving, pauses between time slices and batches events into shared writes', () => {
   const { written, send, pass } = crowd(6)
   send('a')
   pass()
@@ -128,7 +128,7 @@ test('while events keep coming, slices rest, and the events share writes', () =>
   expect(written.map(valuesOf).slice(4)).toEqual([['abc'], ['abc']])
 })
 
-test('writers that outrun the streams wait for a whole round', () => {
+test('flushes all streams in one event loop iteration when the backlog of events is large', () => {
   const { written, send, pass } = crowd(5)
   send('a'.repeat(200_000))
   send('b')
@@ -136,7 +136,7 @@ test('writers that outrun the streams wait for a whole round', () => {
   expect(written.flat()).toHaveLength(5)
 })
 
-test('however slices, rests and watchers that catch up fall, each stream gets its events once and in order', () => {
+test('each stream gets its events once and in order under any interleaving of slices, delays and catch-up', () => {
   const STREAMS = 7
   const someStream = fc.nat(STREAMS - 1)
   const someStep = fc.oneof(

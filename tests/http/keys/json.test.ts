@@ -1,4 +1,4 @@
-/** JSON, byte for byte. */
+/** Tests the exact bytes of the JSON in keys API responses. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Chunks } from '../../../src/http/keys/chunks.ts'
@@ -17,18 +17,18 @@ import { Children } from '../../../src/store/tree/children.ts'
 import { makeDirectory, makeFile, viewNode, viewRemoved } from '../../../src/store/tree/node.ts'
 import { anyText } from '../../support/any-text.ts'
 
-describe('text', () => {
-  test('is escaped where Go escapes it', () => {
+describe('jsonString', () => {
+  test('escapes the same characters as Go', () => {
     expect(jsonString('"\\\n\r\t\b\f\u0001<>&\u2028\u2029\ufffd')).toBe(
       '"\\"\\\\\\n\\r\\t\\u0008\\u000c\\u0001\\u003c\\u003e\\u0026\\u2028\\u2029\\ufffd"',
     )
   })
 
-  test('is left alone elsewhere', () => {
+  test('leaves other characters unescaped', () => {
     expect(jsonString("/a b'\u007fé😀")).toBe('"/a b\'\u007fé😀"')
   })
 
-  test('is what any reader of JSON gets back', () => {
+  test('round-trips any text through JSON.parse', () => {
     fc.assert(
       fc.property(anyText(), (text) => {
         expect(JSON.parse(jsonString(text))).toBe(text)
@@ -37,23 +37,23 @@ describe('text', () => {
   })
 })
 
-describe('a time', () => {
+describe('jsonTime', () => {
   test.each([
     ['2026-11-21T17:39:47.475Z', '2026-11-21T17:39:47.475Z'],
     ['2026-11-21T17:39:47.470Z', '2026-11-21T17:39:47.47Z'],
     ['2026-11-21T17:39:47.500Z', '2026-11-21T17:39:47.5Z'],
     ['2026-11-21T17:39:40.000Z', '2026-11-21T17:39:40Z'],
-  ])('%s is written %s', (iso, written) => {
+  ])('formats %s as %s', (iso, written) => {
     expect(jsonTime(Date.parse(iso))).toBe(written)
     // A member that corrects its clock has fractions of a millisecond.
     expect(jsonTime(Date.parse(iso) + 0.5)).toBe(written)
   })
 })
 
-describe('a node', () => {
+describe('renderNode', () => {
   const expirationMs = Date.UTC(2026, 10, 21, 12)
 
-  test('shows its fields in the order of etcd', () => {
+  test('renders the fields in the same order as etcd', () => {
     const file = makeFile('/k', 'v', 3, 4, 10_000, expirationMs)
     expect(renderNode(file, 500)).toBe(
       '{"key":"/k","value":"v","expiration":"2026-11-21T12:00:00Z","ttl":10,"modifiedIndex":4,"createdIndex":3}',
@@ -65,19 +65,19 @@ describe('a node', () => {
     expect(renderNode(directory, 0)).toBe('{"key":"/d","dir":true,"modifiedIndex":5,"createdIndex":5}')
   })
 
-  test('leaves out a ttl of nothing and shows one that is over', () => {
+  test('omits a ttl of zero and renders a negative ttl', () => {
     const file = makeFile('/k', 'v', 3, 3, 10_000, expirationMs)
     expect(renderNode(file, 10_500)).not.toContain('ttl')
     expect(renderNode(file, 12_500)).toContain('"ttl":-2,')
   })
 
-  test('that is the root has neither key nor indexes', () => {
+  test('renders the root without a key or indexes', () => {
     expect(renderNode(makeDirectory('/', 0, 0, 0, new Children()), 0)).toBe('{"dir":true}')
   })
 })
 
-describe('an event', () => {
-  test('shows what is and what was', () => {
+describe('renderEvent', () => {
+  test('renders both node and prevNode', () => {
     const before = makeFile('/k', 'a', 3, 3, 0, 0)
     const after = makeFile('/k', 'b', 3, 9, 0, 0)
     const event = makeEvent(9, 'compareAndSwap', viewNode(after, 0), viewNode(before, 0), false, false)
@@ -87,7 +87,7 @@ describe('an event', () => {
     )
   })
 
-  test('that took a directory away says so', () => {
+  test('renders dir: true for an expired directory', () => {
     const directory = makeDirectory('/d', 7, 0, 0, new Children())
     const event = makeEvent(9, 'expire', viewRemoved(directory, 9), viewNode(directory, 0), false, false)
     expect(renderEvent(event)).toBe(
@@ -97,14 +97,14 @@ describe('an event', () => {
   })
 })
 
-test('an error leaves an empty cause out', () => {
+test('renderError omits an empty cause', () => {
   expect(renderError(102, 'Not a file', '', 7)).toBe('{"errorCode":102,"message":"Not a file","index":7}\n')
   expect(renderError(100, 'Key not found', '/"', 7)).toBe(
     '{"errorCode":100,"message":"Key not found","cause":"/\\"","index":7}\n',
   )
 })
 
-describe('in pieces', () => {
+describe('chunked rendering', () => {
   /** What a socket gets: each piece is turned into bytes alone. */
   function bytesOf(pieces: Chunks): string {
     const chunks: Buffer[] = []
@@ -118,7 +118,7 @@ describe('in pieces', () => {
   const key = '/a ,"value":"" b'
   const values = ['', 'x', '<"&>'.repeat(PIECE), `${'x'.repeat(PIECE - 1)}${'😀'.repeat(PIECE)}`, 'é'.repeat(PIECE * 2)]
 
-  test.each(values)('an event and a file read as they do in one', (value) => {
+  test.each(values)('an event and a key render to the same bytes in chunks as in one string', (value) => {
     for (const before of [undefined, ...values]) {
       const node = viewNode(makeFile(key, value, 4, 4, 0, 0), 0)
       const prevNode = before === undefined ? undefined : viewNode(makeFile(key, before, 3, 3, 0, 0), 0)
@@ -129,13 +129,13 @@ describe('in pieces', () => {
     expect(bytesOf(renderFileInChunks(file, 500)) === `{"action":"get","node":${renderNode(file, 500)}}\n`).toBe(true)
   })
 
-  test.each(values)('so does an error', (value) => {
+  test.each(values)('an error renders to the same bytes in chunks as in one string', (value) => {
     const error = [101, 'Compare failed', `[a != ${value}]`, 7] as const
     expect(bytesOf(renderErrorInChunks(...error)) === renderError(...error)).toBe(true)
   })
 })
 
-test('a long text is escaped as a short one is, whichever character it holds', () => {
+test('escapes each character the same way in long and short strings', () => {
   const padding = 'x'.repeat(300)
   const codes = [...Array(0x2100).keys(), 0xfeff, 0xfffd, 0xffff, 0x1f600]
   const chars = codes.map((code) => String.fromCodePoint(code))

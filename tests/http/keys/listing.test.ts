@@ -1,4 +1,4 @@
-/** Large listings: in slices, with patience for others and for the socket. */
+/** Tests that large listings are rendered in time slices, yield to other requests and respect socket backpressure. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Node } from '../../../src/store/tree/node.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -29,7 +29,7 @@ interface Shown {
 }
 
 describe('a large listing', () => {
-  test('shows every key once, sorted where that is asked for', async () => {
+  test('contains every key once, in sorted order if requested', async () => {
     for (const sorted of [true, false]) {
       const answer = await http.ask('GET', `/v2/keys/all?recursive=true&sorted=${sorted}`)
       expect(answer.headers['transfer-encoding']).toBe('chunked')
@@ -40,7 +40,7 @@ describe('a large listing', () => {
     }
   })
 
-  test('shows the tree as it was when it was asked for', async () => {
+  test('is a snapshot of the tree at the time of the request', async () => {
     const connection = await http.connect()
     connection.socket.pause()
     connection.send(requestText('GET', '/v2/keys/all?recursive=true'))
@@ -50,7 +50,7 @@ describe('a large listing', () => {
     expect(parseAnswer(await connection.answer()).body.match(/"value"/g)).toHaveLength(FOLDERS * KEYS)
   })
 
-  test('keeps nobody else waiting', async () => {
+  test('does not block other requests', async () => {
     const listing = await http.connect()
     listing.send(requestText('GET', '/v2/keys/all?recursive=true&sorted=true'))
     const other = await http.connect()
@@ -62,14 +62,14 @@ describe('a large listing', () => {
     expect(between).toBeGreaterThan(2)
   })
 
-  test('of which only the head is asked says no more than that it is long', async () => {
+  test('has neither Content-Length nor Transfer-Encoding in a HEAD response', async () => {
     const head = await http.ask('HEAD', '/v2/keys/all?recursive=true')
     expect(head.status).toBe(200)
     expect(head.headers['content-length']).toBeUndefined()
     expect(head.headers['transfer-encoding']).toBeUndefined()
   })
 
-  test('that is not read is given up, and those that wait behind it are served', async () => {
+  test('is aborted if its client does not read, which frees its slot for other listings', async () => {
     const stalled = [await http.connect(), await http.connect()]
     for (const connection of stalled) {
       connection.socket.pause()
@@ -89,7 +89,7 @@ describe('a large listing', () => {
     for (const connection of stalled) connection.close()
   })
 
-  test('whose client goes away is dropped', async () => {
+  test('is dropped when its client disconnects', async () => {
     const connection = await http.connect()
     connection.send(requestText('GET', '/v2/keys/all?recursive=true'))
     await connection.until('a beginning', (text) => text.length > 1000)
@@ -100,7 +100,7 @@ describe('a large listing', () => {
     })
   })
 
-  test('begins in a pass of the loop of its own if that fills a slice, however many are asked for at once', async () => {
+  test('starts in its own event loop iteration if starting uses up a time slice, even with concurrent requests', async () => {
     await http.close()
     http = await startHttp({ limits: { sliceMsMax: 0 } })
     for (let key = 0; key < 2000; key++) put(`/flat/k${key}`, 'v')
@@ -126,7 +126,7 @@ describe('a large listing', () => {
     expect(new Set(takes).size).toBe(8)
   })
 
-  test('that waits for its turn answers with what is there then', async () => {
+  test('reads the tree when it leaves the queue, not when it was queued', async () => {
     const { tree } = http.member.store
     const find = tree.get.bind(tree)
     /** Has something done after the next request was seen to be one that waits for its turn. */
@@ -148,7 +148,7 @@ describe('a large listing', () => {
     expect((await http.ask('GET', '/v2/keys/all?recursive=true')).body).toContain('"value":"file"')
   })
 
-  test('whose last piece is not read is given up too', async () => {
+  test('is aborted if its client does not read the last chunk', async () => {
     await http.close()
     http = await startHttp({ limits: { stallMsMax: 200, connectionsMax: 1 } })
     for (let key = 0; key < 64; key++) put(`/tail/k${key}`, 'v'.repeat(5000))

@@ -1,9 +1,9 @@
-/** A comparison that fails on a long value, which its error shows. */
+/** Tests a failed comparison against a long value, which the error includes. */
 import { ServerResponse } from 'node:http'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { startChanges } from '../../support/changes-rig.ts'
 
-test('its error is sent in pieces, with the headers of a short one', async () => {
+test('a compare-failed error with a long value is sent in chunks, with the same headers as a short one', async () => {
   const { client, url } = await startChanges()
   await client.set('/short', '<')
   const { index } = await client.set('/long', '<'.repeat(200_000))

@@ -1,4 +1,4 @@
-/** Every parameter, every error and their order; which operation a request is. */
+/** Tests the parsing of keys API requests: every parameter, every error and its precedence, and the resulting operation. */
 import { describe, expect, test } from 'vitest'
 import { type KeysMethod, type KeysRequest, parseKeysRequest } from '../../../src/http/keys/parse.ts'
 
@@ -33,13 +33,13 @@ const FAULTS: readonly (readonly [query: string, code: number, cause: string])[]
   ['refresh=x', 209, 'invalid value for refresh'],
 ]
 
-describe('a wrong parameter', () => {
-  test.each(FAULTS)('%s is refused on every method', (query, code, cause) => {
+describe('parameter validation', () => {
+  test.each(FAULTS)('rejects %s for every method', (query, code, cause) => {
     for (const method of METHODS) expect(parse(method, query)).toEqual({ kind: 'invalid', code, cause })
     expect(parse('PUT', '', query)).toEqual({ kind: 'invalid', code, cause })
   })
 
-  test('the first in the order of etcd is the one that is told', () => {
+  test("reports the first of several errors in etcd's order", () => {
     for (let first = 0; first < FAULTS.length; first++) {
       const later = FAULTS.slice(first).reverse()
       const expected = FAULTS[first]
@@ -50,7 +50,7 @@ describe('a wrong parameter', () => {
     }
   })
 
-  test('wait is for GET only, and that is told after flags and before prevValue', () => {
+  test('rejects wait except on GET, and checks this after boolean flags and before prevValue', () => {
     const fault = { kind: 'invalid', code: 209, cause: '"wait" can only be used with GET requests' }
     for (const method of METHODS.filter((each) => each !== 'GET')) {
       expect(parse(method, 'wait=true')).toEqual(fault)
@@ -59,7 +59,7 @@ describe('a wrong parameter', () => {
     }
   })
 
-  test('a refresh wants a ttl and no value, on every method', () => {
+  test('refresh requires a ttl and forbids a value, for every method', () => {
     for (const method of METHODS) {
       expect(parse(method, 'refresh=true&ttl=1&value=x')).toMatchObject({ code: 211 })
       expect(parse(method, 'refresh=true&value=x')).toMatchObject({ code: 211 })
@@ -70,7 +70,7 @@ describe('a wrong parameter', () => {
     }
   })
 
-  test('flags are exactly the words that Go knows', () => {
+  test('boolean flags accept exactly the spellings that Go accepts', () => {
     for (const yes of ['1', 't', 'T', 'TRUE', 'true', 'True']) {
       expect(parse('GET', `recursive=${yes}`)).toMatchObject({ recursive: true })
     }
@@ -82,7 +82,7 @@ describe('a wrong parameter', () => {
     }
   })
 
-  test('numbers are digits of 64 bits', () => {
+  test('numbers must be unsigned 64-bit decimal integers', () => {
     for (const bad of ['', '+1', '-1', '1.5', '0x10', '%201', '18446744073709551616', 'Infinity', '1e3']) {
       expect(parse('GET', `waitIndex=${bad}`)).toMatchObject({ code: 203 })
       if (bad !== '') expect(parse('PUT', `ttl=${bad}`)).toMatchObject({ code: 202 })
@@ -93,8 +93,8 @@ describe('a wrong parameter', () => {
   })
 })
 
-describe('where parameters come from', () => {
-  test('a body wins over the query, and the first of a name wins', () => {
+describe('decoding the query and the form body', () => {
+  test('the body takes precedence over the query, and the first of duplicate parameters wins', () => {
     expect(command('PUT', 'value=query&ttl=1', 'value=body&value=later')).toMatchObject({
       value: 'body',
       ttl: { ms: 1000 },
@@ -103,20 +103,20 @@ describe('where parameters come from', () => {
     expect(command('PUT', 'dir=true', 'dir=false')).toMatchObject({ dir: false })
   })
 
-  test('names know case, unknown ones are ignored, a name alone is empty', () => {
+  test('names are case-sensitive, unknown names are ignored, and a bare name has an empty value', () => {
     expect(command('PUT', 'VALUE=x&other=y')).toMatchObject({ value: '' })
     expect(command('PUT', 'value')).toMatchObject({ value: '' })
     expect(command('PUT', '&&value=x&=&')).toMatchObject({ value: 'x' })
   })
 
-  test('plus is a space, escapes are UTF-8, other bytes are replaced', () => {
+  test('decodes plus as a space and escapes as UTF-8, and replaces invalid bytes', () => {
     expect(command('PUT', '', 'value=a+b%2Bc%20d')).toMatchObject({ value: 'a b+c d' })
     expect(command('PUT', '', 'value=%C3%A9\xc3\xa9')).toMatchObject({ value: 'éé' })
     expect(command('PUT', '', 'value=%e2%82%ff')).toMatchObject({ value: '\ufffd\ufffd' })
     expect(command('PUT', '', 'v%61lue=x%3D%26')).toMatchObject({ value: 'x=&' })
   })
 
-  test('a fault of the body is told before one of the query, a semicolon before a bad escape', () => {
+  test('reports body errors before query errors, and a semicolon before an invalid escape', () => {
     expect(parse('PUT', 'a=%qq', 'b=%zz')).toMatchObject({ cause: 'invalid URL escape "%zz"' })
     expect(parse('PUT', 'a=%qq&b=;')).toMatchObject({ cause: 'invalid semicolon separator in query' })
     expect(parse('PUT', 'a=%4')).toMatchObject({ cause: 'invalid URL escape "%4"' })
@@ -124,7 +124,7 @@ describe('where parameters come from', () => {
   })
 })
 
-describe('which operation a request is', () => {
+describe('mapping a request to an operation', () => {
   const SET = { kind: 'set', path: '/k', value: 'x', dir: false, ttl: undefined, refresh: false }
   const CAS = { kind: 'compareAndSwap', path: '/k', value: 'x', ttl: undefined, refresh: false }
 
@@ -141,17 +141,17 @@ describe('which operation a request is', () => {
       'value=x&prevExist=false&prevIndex=7&prevValue=y',
       { kind: 'create', path: '/k', value: 'x', dir: false, ttl: undefined, inOrder: false },
     ],
-  ])('PUT %s', (query, expected) => {
+  ])('PUT with %s maps to the expected command', (query, expected) => {
     expect(command('PUT', query)).toEqual(expected)
   })
 
-  test('POST makes keys in order, whatever conditions it names', () => {
+  test('POST creates an in-order key and ignores conditions', () => {
     const created = { kind: 'create', path: '/k', value: 'x', dir: false, ttl: undefined, inOrder: true }
     expect(command('POST', 'value=x&prevExist=true&prevIndex=3&prevValue=y')).toEqual(created)
     expect(command('POST', 'dir=1')).toEqual({ ...created, value: '', dir: true })
   })
 
-  test('DELETE compares when it is given something to compare with', () => {
+  test('DELETE maps to compareAndDelete only if it has a value or index to compare', () => {
     expect(command('DELETE', 'dir=true')).toEqual({ kind: 'delete', path: '/k', dir: true, recursive: false })
     expect(command('DELETE', 'recursive=true&prevIndex=0&prevExist=true')).toEqual({
       kind: 'delete',
@@ -167,7 +167,7 @@ describe('which operation a request is', () => {
     })
   })
 
-  test('GET waits, streams, or reads; a quorum read does not wait, and HEAD has no quorum', () => {
+  test('GET maps to a watch or a read, quorum overrides wait, and HEAD ignores quorum', () => {
     expect(parse('GET', 'wait=true&recursive=true&stream=true&waitIndex=4')).toEqual({
       kind: 'watch',
       path: '/k',
@@ -181,14 +181,14 @@ describe('which operation a request is', () => {
     expect(parse('HEAD', 'quorum=true')).toEqual(read)
   })
 
-  test('only answers with a value can leave it out', () => {
+  test('noValueOnSuccess applies to PUT and POST, but not to DELETE', () => {
     expect(parse('PUT', 'noValueOnSuccess=true')).toMatchObject({ noValueOnSuccess: true })
     expect(parse('POST', 'noValueOnSuccess=true')).toMatchObject({ noValueOnSuccess: true })
     expect(parse('DELETE', 'noValueOnSuccess=true')).toMatchObject({ noValueOnSuccess: false })
   })
 })
 
-describe('a ttl', () => {
+describe('the ttl parameter', () => {
   test('is seconds from now', () => {
     expect(command('PUT', 'ttl=30')).toMatchObject({ ttl: { ms: 30_000, expirationMs: NOW_MS + 30_000 } })
     expect(command('PUT', 'ttl=0')).toMatchObject({ ttl: { ms: 0, expirationMs: NOW_MS } })
@@ -196,13 +196,13 @@ describe('a ttl', () => {
     expect(command('PUT', 'ttl=')).toMatchObject({ ttl: undefined })
   })
 
-  test('wraps as 64 bits of nanoseconds do', () => {
+  test('overflows like a 64-bit count of nanoseconds', () => {
     expect(command('PUT', 'ttl=18446744073709551615')).toMatchObject({
       ttl: { ms: -1000, expirationMs: NOW_MS - 1000 },
     })
   })
 
-  test('so large that it wraps into the last century is handed on as it is: the store decides what it means', () => {
+  test('is passed to the store unchanged if it overflows to a time before 1970', () => {
     for (const query of ['ttl=9223372036', 'ttl=9223372036&prevExist=true']) {
       const { ttl } = command('PUT', query) as { ttl: { ms: number; expirationMs: number } }
       expect(ttl.expirationMs).toBe(NOW_MS + ttl.ms)

@@ -1,4 +1,4 @@
-/** A listing that was kept is never seen to differ from one that is rendered now. */
+/** Tests that a cached listing never differs from a freshly rendered one. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { jsonTime } from '../../../src/http/keys/json.ts'
@@ -9,7 +9,7 @@ import { pick } from '../../support/both-ways.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { cases, SEED } from '../../support/search.ts'
 
-test(`through writes, renewals and time, from seed ${SEED} on`, () => {
+test(`a cached listing equals a fresh one after random writes, renewals and clock changes (seed ${SEED})`, () => {
   const random = new Prng(SEED)
   const member = new FakeMember()
   const listings = new TinyListings(1_000_000)
@@ -40,7 +40,7 @@ test(`through writes, renewals and time, from seed ${SEED} on`, () => {
   }
 })
 
-test('dates that are put together are those of Date', () => {
+test('jsonTime formats timestamps like Date.toISOString, without trailing zeros', () => {
   const check = (ms) => void expect(jsonTime(ms)).toBe(new Date(ms).toISOString().replace(/\.?0+Z$/, 'Z'))
   for (let ms = -1001; ms <= 1001; ms++) check(ms)
   fc.assert(fc.property(fc.integer({ min: -8e15, max: 8e15 }), check))

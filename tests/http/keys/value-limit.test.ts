@@ -1,4 +1,4 @@
-/** An operator's bound for values: in bytes of UTF-8, for every way to write one, and for nothing else. */
+/** Tests `--max-value-bytes`. The limit counts UTF-8 bytes, applies to every kind of write, and applies only to values. */
 import { expect, onTestFinished, test } from 'vitest'
 import { type HttpMember, startHttp } from '../../support/http-member.ts'
 
@@ -8,7 +8,7 @@ async function bounded(valueBytesMax: number): Promise<HttpMember> {
   return http
 }
 
-test('a value may have as many bytes as the operator says, and no more', async () => {
+test('accepts a value of exactly --max-value-bytes bytes and rejects a longer one', async () => {
   const http = await bounded(10)
   const statusOf = async (method: string, form: string): Promise<number> => {
     return (await http.ask(method, '/v2/keys/k', form)).status
@@ -26,7 +26,7 @@ test('a value may have as many bytes as the operator says, and no more', async (
   expect((await http.ask('PUT', `/v2/keys/${'k'.repeat(50)}`, 'value=x')).status).toBe(201)
 })
 
-test('without one, a value is as long as its request may be', async () => {
+test('accepts a large value when --max-value-bytes is 0', async () => {
   const http = await bounded(0)
   expect((await http.ask('PUT', '/v2/keys/k', `value=${'x'.repeat(1_000_000)}`)).status).toBe(201)
 })

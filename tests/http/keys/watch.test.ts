@@ -1,4 +1,4 @@
-/** Long polls and streams, as clients see them. */
+/** Tests long polls and watch streams from the client's side. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
@@ -34,7 +34,7 @@ function chunk(text: string): string {
 const SET_K = '{"action":"set","node":{"key":"/k","value":"1","modifiedIndex":2,"createdIndex":2}}\n'
 
 describe('a long poll', () => {
-  test('sends its headers at once, with the index of its registration, and the event when it comes', async () => {
+  test('sends headers with the current index immediately, and the event when it occurs', async () => {
     put('/other', 'x')
     const { connection, head } = await watch('/k?wait=true')
     expect(head).toContain('HTTP/1.1 200 OK\r\n')
@@ -49,7 +49,7 @@ describe('a long poll', () => {
     await eventually('no watchers', () => http.member.store.watchers.count === 0)
   })
 
-  test('leaves a connection that can be used again', async () => {
+  test('leaves the connection reusable', async () => {
     const { connection } = await watch('/k?wait=true')
     put('/k', '1')
     await connection.until('the end', (received) => received.endsWith('0\r\n\r\n'))
@@ -58,7 +58,7 @@ describe('a long poll', () => {
     expect(parseAnswer(await connection.answer()).status).toBe(200)
   })
 
-  test('with a waitIndex of the past is answered at once', async () => {
+  test('returns immediately for a past waitIndex', async () => {
     put('/k', '1')
     put('/k', '2')
     const first = await http.ask('GET', '/v2/keys/k?wait=true&waitIndex=1')
@@ -67,7 +67,7 @@ describe('a long poll', () => {
     expect((await http.ask('GET', '/v2/keys/k?wait=true&waitIndex=3')).body).toContain('"value":"2"')
   })
 
-  test('with a waitIndex to come waits for it', async () => {
+  test('waits for a future waitIndex', async () => {
     const { connection } = await watch('/k?wait=true&waitIndex=4')
     put('/k', '1')
     put('/k', '2')
@@ -75,20 +75,20 @@ describe('a long poll', () => {
     expect(await connection.until('the end', (received) => received.endsWith('0\r\n\r\n'))).toContain('"value":"3"')
   })
 
-  test('with the greatest index there is just waits', async () => {
+  test('keeps waiting when waitIndex is the largest 64-bit value', async () => {
     await watch('/k?wait=true&waitIndex=18446744073709551615')
     put('/k', '1')
     expect(http.member.store.watchers.count).toBe(1)
   })
 
-  test('that is recursive sees what happens below, but not what is hidden', async () => {
+  test('with recursive=true receives events for descendants, except hidden keys', async () => {
     const { connection } = await watch('/d?wait=true&recursive=true')
     put('/d/_hidden', 'x')
     put('/d/a/b', 'seen')
     expect(await connection.until('the end', (received) => received.endsWith('0\r\n\r\n'))).toContain('"value":"seen"')
   })
 
-  test('that is not recursive sees only its key', async () => {
+  test('without recursive=true receives events only for its own key', async () => {
     const { connection } = await watch('/d?wait=true')
     put('/d/a', 'x')
     http.member.apply({ kind: 'delete', path: '/d', dir: false, recursive: true })
@@ -96,19 +96,19 @@ describe('a long poll', () => {
     expect(text).toContain('{"action":"delete","node":{"key":"/d","dir":true,')
   })
 
-  test('may ask for a quorum, and then is a plain read', async () => {
+  test('becomes an ordinary read with quorum=true', async () => {
     put('/k', '1')
     expect((await http.ask('GET', '/v2/keys/k?wait=true&quorum=true')).body).toContain('"action":"get"')
   })
 
-  test('of a client that went away is forgotten', async () => {
+  test('is removed when its client disconnects', async () => {
     const { connection } = await watch('/k?wait=true')
     expect(http.member.store.watchers.count).toBe(1)
     connection.close()
     await eventually('no watchers', () => http.member.store.watchers.count === 0)
   })
 
-  test('with more of a body than is read ahead is forgotten when its client says no more', async () => {
+  test('is removed when its client half-closes, even with a large unread request body', async () => {
     const connection = await http.connect()
     const head = 'GET /v2/keys/k?wait=true HTTP/1.1\r\nHost: a\r\nContent-Length: 99999999\r\n\r\n'
     connection.send(`${head}${'x'.repeat(500_000)}`)
@@ -119,7 +119,7 @@ describe('a long poll', () => {
     await connection.untilClosed()
   })
 
-  test('whose body does not end in time is closed without another answer in the middle of its own', async () => {
+  test('is closed without a 408 inside its response if the request body times out', async () => {
     await http.close()
     http = await startHttp({ limits: { headMsMax: 50, requestMsMax: 100, timeoutCheckIntervalMs: 20 } })
     const connection = await http.connect()
@@ -130,7 +130,7 @@ describe('a long poll', () => {
     await eventually('no watchers', () => http.member.store.watchers.count === 0)
   })
 
-  test('of HTTP/1.0 gets its event without chunks, and then the end', async () => {
+  test('over HTTP/1.0 sends the event without chunked encoding, then closes', async () => {
     const connection = await http.connect()
     connection.send('GET /v2/keys/k?wait=true HTTP/1.0\r\n\r\n')
     await connection.until('headers', (received) => received.includes('\r\n\r\n'))
@@ -140,8 +140,8 @@ describe('a long poll', () => {
   })
 })
 
-describe('a stream', () => {
-  test('brings each event as a chunk of its own, and goes on', async () => {
+describe('a watch stream', () => {
+  test('sends each event as a separate chunk and stays open', async () => {
     const { connection } = await watch('/k?wait=true&stream=true')
     put('/k', '1')
     expect(await connection.until('an event', (received) => received.endsWith('\n\r\n'))).toBe(chunk(SET_K))
@@ -155,7 +155,7 @@ describe('a stream', () => {
     ).toHaveLength(4)
   })
 
-  test('from the past brings what was and then what comes, each once and in order', async () => {
+  test('with a past waitIndex sends history and then live events, each once and in order', async () => {
     for (let n = 1; n <= 200; n++) put('/k', `${n}`)
     const { connection } = await watch('/k?wait=true&stream=true&waitIndex=1')
     for (let n = 201; n <= 300; n++) put('/k', `${n}`)
@@ -164,7 +164,7 @@ describe('a stream', () => {
     expect(seen).toEqual(Array.from({ length: 300 }, (_, at) => at + 1))
   })
 
-  test('of many clients brings all of them the same bytes', async () => {
+  test('sends identical bytes to many clients that watch the same key', async () => {
     const streams = await Promise.all(
       Array.from({ length: 50 }, (_, n) =>
         watch(n % 2 === 0 ? '/k?wait=true&stream=true' : '/?wait=true&stream=true&recursive=true'),
@@ -194,7 +194,7 @@ describe('a stream', () => {
     expect([...wide]).toEqual([10])
   })
 
-  test('of HTTP/1.0 has no chunks', async () => {
+  test('does not use chunked encoding over HTTP/1.0', async () => {
     const connection = await http.connect()
     connection.send('GET /v2/keys/k?wait=true&stream=true HTTP/1.0\r\n\r\n')
     await connection.until('headers', (received) => received.includes('\r\n\r\n'))
@@ -204,7 +204,7 @@ describe('a stream', () => {
     expect(text.slice(text.indexOf('\r\n\r\n') + 4)).toMatch(/^\{.*\}\n\{.*\}\n$/)
   })
 
-  test('that waits behind another request brings what happened meanwhile', async () => {
+  test('sends the events that occurred while it was pipelined after another request', async () => {
     http.member.holds = true
     const connection = await http.connect()
     const since = http.member.store.storeIndex + 1
@@ -221,8 +221,8 @@ describe('a stream', () => {
   })
 })
 
-describe('a watch that cannot be', () => {
-  test('because the history is gone is answered 401 with the present index, also for keys that never were', async () => {
+describe('rejected watches', () => {
+  test('a cleared waitIndex gets error code 401 with the current index, even for a key that never existed', async () => {
     await http.close()
     const member = new FakeMember({
       history: { eventsMax: 10, eventsBytesMax: 1e6, memoryEventsMax: 10, memoryBytesMax: 1e6 },
@@ -241,7 +241,7 @@ describe('a watch that cannot be', () => {
     }
   })
 
-  test('because there are too many is told so, and served when others have gone', async () => {
+  test('a watch beyond watchersMax gets error code 300, and succeeds after another watch closes', async () => {
     await http.close()
     http = await startHttp({ limits: { watchersMax: 2 } })
     const { connection } = await watch('/a?wait=true')
@@ -258,7 +258,7 @@ describe('a watch that cannot be', () => {
   })
 })
 
-test('when the server closes, watches end without a last chunk', async () => {
+test('when the server closes, watches end without a terminating chunk', async () => {
   const { connection } = await watch('/k?wait=true')
   const { connection: stream } = await watch('/k?wait=true&stream=true')
   await http.server.close(1000)

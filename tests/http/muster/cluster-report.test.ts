@@ -1,4 +1,4 @@
-/** `/muster/v1/cluster` is for everybody, `/muster/v1/leader` for those who may change the members. */
+/** Tests `/muster/v1/cluster`, which is open to all callers, and `/muster/v1/leader`, which requires permission to change the membership. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { LeaderTransferOutcome } from '../../../src/http/muster/cluster-report.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
@@ -35,7 +35,7 @@ async function post(body: string, headers: readonly string[] = [JSON_TYPE]) {
   return parseAnswer(await exchange(http.port, requestText('POST', PATH, body, headers)))
 }
 
-test('the cluster is told, with figures after the time that is asked for', async () => {
+test('GET /muster/v1/cluster returns the report, with metrics after the `since` time', async () => {
   expect(await http.ask('GET', '/muster/v1/cluster')).toMatchObject({ status: 200, body: '{"members":[]}\n' })
   expect((await http.ask('GET', '/muster/v1/cluster?since=1700')).status).toBe(200)
   expect(asked).toEqual([Number.POSITIVE_INFINITY, 1700])
@@ -44,7 +44,7 @@ test('the cluster is told, with figures after the time that is asked for', async
   expect(await http.ask('POST', '/muster/v1/cluster', '')).toMatchObject({ status: 405, headers: { allow: 'GET' } })
 })
 
-test('leadership is handed over, and who leads is told', async () => {
+test('POST /muster/v1/leader transfers leadership and returns the new leader', async () => {
   expect(await post('{}')).toMatchObject({ status: 200, body: '{"leader":"b"}\n' })
   expect((await post('{"from":"a"}')).status).toBe(200)
   expect(asked).toEqual([undefined, 'a'])
@@ -55,28 +55,31 @@ test.each([
   ['moved', 409],
   ['nobody', 409],
   ['silent', 503],
-] as const)('why it was not handed over is told: %s', async (reason, status) => {
-  answer = { ok: false, reason }
-  const { body, ...rest } = await post('{}')
-  expect(rest.status).toBe(status)
-  expect(JSON.parse(body).message).toMatch(/\w+ \w+/)
-})
+] as const)(
+  'a leadership transfer that fails with reason "%s" returns an error status and a message',
+  async (reason, status) => {
+    answer = { ok: false, reason }
+    const { body, ...rest } = await post('{}')
+    expect(rest.status).toBe(status)
+    expect(JSON.parse(body).message).toMatch(/\w+ \w+/)
+  },
+)
 
 test.each(['', 'x', 'null', '[]', '"a"', '{"from":5}', '{"to":"b"}'])(
-  'a body that makes no sense: %s',
+  'a leadership transfer returns 400 for the invalid body %s',
   async (body) => {
     expect((await post(body)).status).toBe(400)
     expect(asked).toEqual([])
   },
 )
 
-test('what a page of another site could send unasked is refused, and a long body', async () => {
+test('a leadership transfer rejects a non-JSON Content-Type (CSRF) and an oversized body', async () => {
   expect((await post('{}', ['Content-Type: text/plain'])).status).toBe(415)
   expect((await post(`{}${' '.repeat(1024)}`)).status).toBe(413)
   expect(asked).toEqual([])
 })
 
-test('where users are on everybody may look, and only root may hand over', async () => {
+test('with auth enabled, any caller may read the report, but only root may transfer leadership', async () => {
   const put = (path: string, body: string) => exchange(http.port, requestText('PUT', path, body, [JSON_TYPE]))
   await put('/v2/auth/users/root', '{"user":"root","password":"p"}')
   await put('/v2/auth/enable', '')
@@ -86,7 +89,7 @@ test('where users are on everybody may look, and only root may hand over', async
   expect((await post('{}', [JSON_TYPE, login])).status).toBe(200)
 })
 
-test('connections of clients are counted while they are open', async () => {
+test('counts open client connections', async () => {
   expect(http.server.connections).toBe(0)
   const connection = await http.connect()
   await connection.send(requestText('GET', '/version')).answer()

@@ -1,4 +1,4 @@
-/** The files of the console and the way to them, as programs and browsers ask. */
+/** Tests how the console's files and the redirect to the console are served to browsers and to other clients. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
@@ -19,7 +19,7 @@ async function served(mode: ConsoleMode, isBuilt = true): Promise<string> {
   return `http://127.0.0.1:${http.port}`
 }
 
-test('a browser that asks for / is sent to the console, every other client gets what etcd says', async () => {
+test("GET / redirects a browser to the console, and returns etcd's 404 to other clients", async () => {
   const url = await served('on')
   const asked = await fetch(url, { headers: { accept: 'text/html,*/*;q=0.8' }, redirect: 'manual' })
   expect([asked.status, asked.headers.get('location')]).toEqual([302, 'muster/console/'])
@@ -32,7 +32,7 @@ test('a browser that asks for / is sent to the console, every other client gets 
   }
 })
 
-test('pages may load nothing from elsewhere, and only files whose names change are kept', async () => {
+test('sets a strict Content-Security-Policy, and marks only files with hashed names as immutable', async () => {
   const url = `${await served('read-only')}/muster/console`
   const page = await fetch(url)
   expect([page.status, await page.text()]).toEqual([200, '<title>muster</title>'])
@@ -45,7 +45,7 @@ test('pages may load nothing from elsewhere, and only files whose names change a
   expect((await fetch(`${url}/parts/a-2.js`)).status).toBe(404)
 })
 
-test('switched off there is none, and one that was not built says so', async () => {
+test('returns 404 when the console is disabled, and a build hint when it has not been built', async () => {
   const off = await served('off')
   for (const path of ['/', '/muster/console/']) {
     const answer = await fetch(off + path, { headers: { accept: 'text/html' } })

@@ -1,4 +1,4 @@
-/** `/muster/v1/export` shows a whole subtree with what is hidden, to those who may see everything. */
+/** Tests `/muster/v1/export`, which returns a whole subtree, including hidden keys, to callers that may read everything. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
@@ -28,7 +28,7 @@ async function exported(path: string) {
   return { status: answer.status, headers: answer.headers, body: JSON.parse(answer.body) }
 }
 
-test('hidden nodes of every level are there, with the index of that moment', async () => {
+test('includes hidden nodes at every depth, and the store index of the export', async () => {
   const { status, headers, body } = await exported('/')
   expect(status).toBe(200)
   expect(headers['x-etcd-index']).toBe(String(http.member.store.storeIndex))
@@ -37,20 +37,20 @@ test('hidden nodes of every level are there, with the index of that moment', asy
   )
 })
 
-test('a subtree, a single key, and a path that is not there', async () => {
+test('exports a subtree or a single key, and returns 404 for a missing path', async () => {
   expect(keysOf((await exported('/d')).body.node)).toEqual(['/d', '/d/_k', '/d/e', '/d/e/_f', '/d/e/_f/g', '/d/empty'])
   expect((await exported('/a')).body).toMatchObject({ action: 'get', node: { key: '/a', value: 'v' } })
   expect(await exported('/none')).toMatchObject({ status: 404, body: { errorCode: 100, cause: '/none' } })
 })
 
-test('more at a time than there may be are refused, and each makes room when it is over', async () => {
+test('returns 503 beyond exportsMax, and a finished export frees its slot', async () => {
   for (let round = 0; round < 3; round++) expect((await exported('/')).status).toBe(200)
   await http.close()
   http = await startHttp({ limits: { exportsMax: 0 } })
   expect(await exported('/')).toMatchObject({ status: 503, body: { message: expect.stringContaining('exportsMax') } })
 })
 
-test('where users are on, only root may', async () => {
+test('requires root when auth is enabled', async () => {
   await http.ask('PUT', '/v2/auth/users/root', '{"user":"root","password":"pw"}')
   await http.ask('PUT', '/v2/auth/enable', '')
   expect(await exported('/')).toMatchObject({ status: 401, body: { message: 'Insufficient credentials' } })
@@ -59,7 +59,7 @@ test('where users are on, only root may', async () => {
   expect(parseAnswer(raw).status).toBe(200)
 })
 
-test('an export of everything is noted, and one of a part is not', async () => {
+test('records the time of a full export, but not of a partial one', async () => {
   await exported('/d')
   expect(http.member.exportedWallMs).toBe(0)
   await exported('/')

@@ -1,4 +1,7 @@
-/** `/muster/v1/snapshot` gives everything to those who may see everything, and nothing that is older than what was acknowledged. */
+/**
+ * Tests `/muster/v1/snapshot`, which returns the whole state to callers that may read everything. The snapshot includes every acknowledged
+ * write.
+ */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
@@ -13,7 +16,7 @@ beforeEach(async () => {
 
 afterEach(() => http.close())
 
-test('the file comes as the member gives it, with its index', async () => {
+test("returns the member's snapshot file with the store index in a header", async () => {
   await http.ask('PUT', '/v2/keys/a', 'value=v')
   const { status, headers, body } = await http.ask('GET', PATH)
   expect([status, body]).toEqual([200, 'a saved state'])
@@ -23,13 +26,13 @@ test('the file comes as the member gives it, with its index', async () => {
   })
 })
 
-test('without a leader there is none, unless what this member has is asked for', async () => {
+test('fails without a leader unless quorum=false is set', async () => {
   http.member.refusal = 'MUSTER_NO_LEADER'
   expect(await http.ask('GET', PATH)).toMatchObject({ status: 500 })
   expect(await http.ask('GET', `${PATH}?quorum=false`)).toMatchObject({ status: 200, body: 'a saved state' })
 })
 
-test('where users are on, only root may, also when they were switched on meanwhile', async () => {
+test('requires root when auth is enabled, even if it was enabled while the request waited', async () => {
   await http.ask('PUT', '/v2/auth/users/root', '{"user":"root","password":"pw"}')
   http.member.holds = true
   const asked = http.ask('GET', PATH)
@@ -45,7 +48,7 @@ test('where users are on, only root may, also when they were switched on meanwhi
   expect(parseAnswer(raw).status).toBe(200)
 })
 
-test('more at a time than there may be are refused, and each makes room when it is over, also one that failed', async () => {
+test('returns 503 beyond exportsMax, and a finished or failed snapshot frees its slot', async () => {
   const { openSavedState } = http.member
   http.member.openSavedState = () => Promise.reject(new Error('the disk is gone'))
   expect(await http.ask('GET', PATH)).toMatchObject({ status: 500 })

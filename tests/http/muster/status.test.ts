@@ -1,4 +1,4 @@
-/** `/muster/v1/status?digest=true`: dear, and asked for by anybody. */
+/** Tests `/muster/v1/status?digest=true`, which is expensive and open to all callers. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
@@ -54,7 +54,7 @@ function put(path: string, value: string): void {
   http.member.apply({ kind: 'set', path, value, dir: false, ttl: undefined, refresh: false })
 }
 
-test('a digest is that of the store, hidden keys included, at the indexes beside it', async () => {
+test('the digest covers the whole store, including hidden keys, at the reported index', async () => {
   const { store } = http.member
   const before = { digest: store.digest(), storeIndex: store.storeIndex }
   const connection = await http.connect()
@@ -68,7 +68,7 @@ test('a digest is that of the store, hidden keys included, at the indexes beside
   expect(store.digest()).not.toBe(before.digest)
 })
 
-test('it keeps nobody else waiting, and is made once at a time for all who ask', async () => {
+test('concurrent digest requests share one computation, which does not block other requests', async () => {
   const connections = await Promise.all(Array.from({ length: 6 }, () => http.connect()))
   held = true
   for (const connection of connections.slice(0, 3)) connection.send(DIGEST)
@@ -87,7 +87,7 @@ test('it keeps nobody else waiting, and is made once at a time for all who ask',
   expect(pieces).toBeGreaterThan(10)
 })
 
-test('more than may wait are refused', async () => {
+test('returns 503 when too many digest requests are waiting', async () => {
   held = true
   const first = (await http.connect()).send(DIGEST)
   await eventually('a digest that has begun', () => begun === 1)
@@ -102,7 +102,7 @@ test('more than may wait are refused', async () => {
   expect(statuses.sort()).toEqual([200, 200, 200, 200, 200, 200, 503])
 })
 
-test('a digest that nobody waits for any more is given up, and the next is made', async () => {
+test('serves the next digest request after a client disconnects during a computation', async () => {
   const connection = await http.connect()
   connection.send(DIGEST)
   const other = await http.connect()

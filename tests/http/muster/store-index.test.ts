@@ -1,4 +1,4 @@
-/** `/muster/v1/index` takes the store index further, for those who may do anything. */
+/** Tests `/muster/v1/index`, which advances the store index and requires the root role. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ADVANCED_INDEX_MAX } from '../../../src/api.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
@@ -18,7 +18,7 @@ async function post(body: string, headers: readonly string[] = [JSON_TYPE]) {
   return parseAnswer(await exchange(http.port, requestText('POST', PATH, body, headers)))
 }
 
-test('the index is what was asked for, and POST names come behind it', async () => {
+test('advances the store index, and later in-order keys continue from it', async () => {
   const answer = await post('{"to":1229}')
   expect(answer).toMatchObject({ status: 200, body: '{"index":1229}\n' })
   expect(answer.headers).toMatchObject({ 'content-type': 'application/json', 'x-etcd-index': '1229' })
@@ -27,12 +27,12 @@ test('the index is what was asked for, and POST names come behind it', async () 
   expect(JSON.parse(made.body).node.key).toBe('/q/00000000000000001230')
 })
 
-test('an index that is passed already stays, and is told', async () => {
+test('keeps and returns the current index if the requested one is lower', async () => {
   await post('{"to":50}')
   expect(await post('{"to":7}')).toMatchObject({ status: 200, body: '{"index":50}\n' })
 })
 
-test('an old index leads to error 401 afterwards, not to an event of this cluster', async () => {
+test('a watch from a skipped index gets error code 401 instead of an event', async () => {
   await http.ask('PUT', '/v2/keys/k', 'value=v')
   await post('{"to":50}')
   const answer = await http.ask('GET', '/v2/keys/k?wait=true&waitIndex=30')
@@ -55,35 +55,35 @@ test.each([
   '{"to":1.5}',
   `{"to":${ADVANCED_INDEX_MAX + 2}}`,
   '{"to":1e400}',
-])('a body that names no such index is refused and changes nothing: %s', async (body) => {
+])('returns 400 and keeps the index for the invalid body %s', async (body) => {
   const before = http.member.store.storeIndex
   expect(await post(body)).toMatchObject({ status: 400, body: expect.stringContaining(String(ADVANCED_INDEX_MAX)) })
   expect(http.member.store.storeIndex).toBe(before)
 })
 
-test('what a page of another site could send unasked is refused', async () => {
+test('rejects a non-JSON Content-Type with 415 to prevent CSRF', async () => {
   for (const type of ['text/plain', 'application/x-www-form-urlencoded', 'application/jsonp']) {
     expect((await post('{"to":7}', [`Content-Type: ${type}`])).status).toBe(415)
   }
   expect((await post('{"to":7}', ['Content-Type: Application/JSON; charset=utf-8'])).status).toBe(200)
 })
 
-test('a body that is too long is refused', async () => {
+test('returns 413 for an oversized body', async () => {
   expect((await post(`{"to":7}${' '.repeat(1024)}`)).status).toBe(413)
 })
 
-test('another method is refused', async () => {
+test('returns 405 for GET', async () => {
   expect(await http.ask('GET', PATH)).toMatchObject({ status: 405, headers: { allow: 'POST' } })
 })
 
-test('without a leader it fails as every write does', async () => {
+test('fails with error code 300 without a leader, like any write', async () => {
   http.member.refusal = 'MUSTER_NO_LEADER'
   const answer = await post('{"to":7}')
   expect(answer.status).toBe(500)
   expect(JSON.parse(answer.body)).toMatchObject({ errorCode: 300 })
 })
 
-test('where users are on, only root may, and who is none any more when the body has come changes nothing', async () => {
+test('requires root when auth is enabled, and refuses the change if root is deleted while sending the body', async () => {
   const put = (path: string, body: string) => exchange(http.port, requestText('PUT', path, body, [JSON_TYPE]))
   await put('/v2/auth/users/root', '{"user":"root","password":"p"}')
   await put('/v2/auth/enable', '')

@@ -1,9 +1,9 @@
-/** Slashes, dots and escapes in a path, as etcd treats them. */
+/** Tests that slashes, dots and escapes in a request path are handled as in etcd. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseTarget } from '../../../src/http/request/target.ts'
 
-describe('a path that is written cleanly is served', () => {
+describe('canonical paths', () => {
   test.each([
     ['/v2/keys/foo', '/v2/keys/foo'],
     ['/v2/keys/foo/', '/v2/keys/foo/'],
@@ -20,11 +20,11 @@ describe('a path that is written cleanly is served', () => {
     ['/v2/keys/%c3%a9', '/v2/keys/é'],
     ['/v2/keys/a#b', '/v2/keys/a#b'],
     ['http://x.y:1/v2/keys/foo', '/v2/keys/foo'],
-  ])('%s', (target, path) => {
+  ])('parses %s without a redirect', (target, path) => {
     expect(parseTarget(target)).toEqual({ kind: 'path', path, query: '' })
   })
 
-  test('the query is what follows the first question mark, untouched', () => {
+  test('returns everything after the first question mark as the query, unchanged', () => {
     expect(parseTarget('/v2/keys/a?b=%20?//../&c')).toEqual({
       kind: 'path',
       path: '/v2/keys/a',
@@ -33,7 +33,7 @@ describe('a path that is written cleanly is served', () => {
   })
 })
 
-describe('a path that cleaning changes is redirected', () => {
+describe('non-canonical paths', () => {
   test.each([
     ['/v2/keys//foo', '/v2/keys/foo'],
     ['//v2/keys/foo', '/v2/keys/foo'],
@@ -55,22 +55,25 @@ describe('a path that cleaning changes is redirected', () => {
     ['//a?', '/a'],
     ['//%ff%00%c3%a9', '/%FF%00%C3%A9'],
     [`/v2/keys//a%20b%3F%23!~*'()[]"<>^\`{|}`, '/v2/keys/a%20b%3F%23%21~%2A%27%28%29%5B%5D%22%3C%3E%5E%60%7B%7C%7D'],
-  ])('%s', (target, location) => {
+  ])('redirects %s to its canonical path', (target, location) => {
     expect(parseTarget(target)).toMatchObject({ kind: 'moved', location })
   })
 
-  test('its page is safe to show', () => {
+  test('escapes the location in the HTML body of the redirect', () => {
     expect(parseTarget(`//a?b=<"'&>`)).toMatchObject({ html: '/a?b=&lt;&#34;&#39;&amp;&gt;' })
   })
 })
 
-describe('a target that is none is refused', () => {
-  test.each(['/v2/keys/%zz', '/%', '/%4', 'v2/keys', '', '*', '/a\x01b', '/a b', '/a?b\x7f'])('%j', (target) => {
-    expect(parseTarget(target)).toEqual({ kind: 'bad' })
-  })
+describe('invalid request targets', () => {
+  test.each(['/v2/keys/%zz', '/%', '/%4', 'v2/keys', '', '*', '/a\x01b', '/a b', '/a?b\x7f'])(
+    'rejects the target %j',
+    (target) => {
+      expect(parseTarget(target)).toEqual({ kind: 'bad' })
+    },
+  )
 })
 
-test('a redirect leads to a path that is served, in one step', () => {
+test('a redirect always leads to a canonical path in one step', () => {
   const piece = fc.constantFrom('/', '.', '..', 'a', '%2e', '%2F', '%41', '%20', '?', 'é', '+', '%ff')
   fc.assert(
     fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {

@@ -1,4 +1,4 @@
-/** Forms are decoded as if byte by byte, wherever an escape stands in a word of four. */
+/** Tests that form decoding matches byte-by-byte decoding, wherever an escape falls within a four-byte word. */
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -24,7 +24,7 @@ const PIECES = [
   '\0',
 ]
 
-test('any text of a form reads as its bytes do, one at a time', () => {
+test('decodeFormText matches byte-by-byte decoding for random form text', () => {
   const texts = fc.tuple(
     fc.array(fc.constantFrom(...PIECES), { maxLength: 30 }),
     fc.constantFrom('', '', '%', '%2', '%+1abc', '%g0'),

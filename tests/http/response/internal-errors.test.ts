@@ -1,4 +1,4 @@
-/** Code behind a request that throws: that request ends with 500 and a line, and nothing else does. */
+/** Tests that an exception in a handler fails only its own request, with a 500 and a log line. */
 
 import { AssertionError } from 'node:assert'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -43,7 +43,7 @@ beforeEach(async () => {
 })
 afterEach(() => http.close())
 
-describe('a throw', () => {
+describe('an exception in a request handler', () => {
   test.each([
     ['write', 'PUT', '/v2/keys/a', 'value=1'],
     ['write', 'DELETE', '/v2/keys/a', undefined],
@@ -53,16 +53,19 @@ describe('a throw', () => {
     ['write', 'POST', '/mod/v2/lock/a', 'ttl=1'],
     ['quorum', 'GET', '/mod/v2/lock/a', undefined],
     ['quorum', 'PUT', '/v2/auth/enable', undefined],
-  ] as const)('in %s behind %s %s costs that request its answer', async (breaks, method, target, form) => {
-    member.breaks = breaks
-    const answer = parseAnswer(await exchange(http.port, requestText(method, target, form)))
-    expect([answer.status, answer.body]).toEqual([500, '{"message":"Internal Server Error"}'])
-    expect(lines).toEqual(['a request failed'])
-    member.breaks = 'nowhere'
-    expect((await http.ask('PUT', '/v2/keys/b', 'value=1')).status).toBe(201)
-  })
+  ] as const)(
+    'returns 500 and logs an error when thrown in the "%s" step of %s %s',
+    async (breaks, method, target, form) => {
+      member.breaks = breaks
+      const answer = parseAnswer(await exchange(http.port, requestText(method, target, form)))
+      expect([answer.status, answer.body]).toEqual([500, '{"message":"Internal Server Error"}'])
+      expect(lines).toEqual(['a request failed'])
+      member.breaks = 'nowhere'
+      expect((await http.ask('PUT', '/v2/keys/b', 'value=1')).status).toBe(201)
+    },
+  )
 
-  test('behind a body that comes in pieces costs no more', async () => {
+  test('returns 500 and closes the connection when the body arrived in several packets', async () => {
     member.breaks = 'write'
     const connection = await http.connect()
     const text = requestText('PUT', '/v2/keys/a', 'value=1')
@@ -77,7 +80,7 @@ describe('a throw', () => {
     ['answer', 'PUT', '/v2/keys/a', 'value=1'],
     ['write', 'PUT', '/v2/keys/a', 'value=1'],
     ['quorum', 'GET', '/v2/keys/a?quorum=true', undefined],
-  ] as const)('in %s behind %s leaves no place behind', async (breaks, method, target, form) => {
+  ] as const)('frees the in-flight slot when thrown in the "%s" step of a %s', async (breaks, method, target, form) => {
     await http.close()
     http = await startHttp({ log, limits: { inFlightMax: 1 } }, member)
     member.breaks = breaks
@@ -90,15 +93,18 @@ describe('a throw', () => {
 test.each([
   ['write', 'PUT', '/v2/keys/a', 'value=1'],
   ['members', 'GET', '/v2/members', undefined],
-] as const)('an assert that fails in %s is no matter of one request', async (breaks, method, target, form) => {
-  member.breaks = breaks
-  member.fault = new AssertionError({ message: 'broken for the test' })
-  const fatal = new Promise((resolve) => process.once('uncaughtException', resolve))
-  const listeners = process.listeners('uncaughtException').slice(0, -1)
-  for (const listener of listeners) process.off('uncaughtException', listener)
-  const connection = await http.connect()
-  connection.send(requestText(method, target, form))
-  expect(await fatal).toBe(member.fault)
-  for (const listener of listeners) process.on('uncaughtException', listener)
-  connection.close()
-})
+] as const)(
+  'a failed assertion in the "%s" step becomes an uncaught exception, not just a failed request',
+  async (breaks, method, target, form) => {
+    member.breaks = breaks
+    member.fault = new AssertionError({ message: 'broken for the test' })
+    const fatal = new Promise((resolve) => process.once('uncaughtException', resolve))
+    const listeners = process.listeners('uncaughtException').slice(0, -1)
+    for (const listener of listeners) process.off('uncaughtException', listener)
+    const connection = await http.connect()
+    connection.send(requestText(method, target, form))
+    expect(await fatal).toBe(member.fault)
+    for (const listener of listeners) process.on('uncaughtException', listener)
+    connection.close()
+  },
+)

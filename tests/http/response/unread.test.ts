@@ -1,4 +1,4 @@
-/** Only an answer that fills the socket is watched for a client that does not read. */
+/** Tests that the stall timeout for a client that does not read starts only when a response fills the socket buffer. */
 import { PassThrough } from 'node:stream'
 import { expect, test, vi } from 'vitest'
 import { closeSocketIfUnread } from '../../../src/http/response/send.ts'
@@ -10,7 +10,7 @@ test.for([
     isWatched: false,
   },
   { what: 'a full socket is closed in the end', bytes: 1_000_000, isWatched: true },
-])('$what', ({ bytes, isWatched }) => {
+])('closeSocketIfUnread: $what', ({ bytes, isWatched }) => {
   vi.useFakeTimers()
   const socket = new PassThrough()
   socket.cork()

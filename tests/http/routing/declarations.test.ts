@@ -1,4 +1,4 @@
-/** What a route declares holds without a line in its handler. */
+/** Tests that a route's declarations are enforced without any code in its handler. */
 import { expect, onTestFinished, test } from 'vitest'
 import { registeredRoutes } from '../../../scripts/routes.ts'
 import { parseBoundedJson } from '../../../src/http/request/bounded-json.ts'
@@ -10,7 +10,7 @@ import { startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
 
-test('a route that leaves out a declaration does not start', () => {
+test('registering a route throws if it lacks a required declaration or schema', () => {
   const app = baseApp()
   enforceDeclarations(app, {})
   for (const config of [undefined, { access: 'root' }, { bodyBytesMax: 1 }]) {
@@ -20,7 +20,7 @@ test('a route that leaves out a declaration does not start', () => {
   expect(() => app.get('/new', FOR_ANYONE, () => '')).not.toThrow()
 })
 
-test('a stranger is refused before the body is sent, wherever etcd does not read it first', async () => {
+test('rejects an unauthenticated client before its body is sent, except on routes with per-key access', async () => {
   const { url } = await startWithUsersOn(['/app/*'])
   const routes = (await registeredRoutes()).filter(
     ({ config }) => config.bodyBytesMax > 0 && config.access !== 'perKey',
@@ -34,7 +34,7 @@ test('a stranger is refused before the body is sent, wherever etcd does not read
   }
 })
 
-test('values and nesting are counted before they are parsed, but not inside strings', async () => {
+test('limits JSON value count and nesting before parsing, and ignores the contents of strings', async () => {
   const { post } = await startChanges()
   // Neither is complete, so parsing would end in another error.
   expect((await post('txn', `{"changes":[${'{},'.repeat(150_000)}`)).body.cause).toContain('200000 values')
@@ -43,7 +43,7 @@ test('values and nesting are counted before they are parsed, but not inside stri
   expect(parseBoundedJson(JSON.stringify(texts))).toEqual(texts)
 })
 
-test('a request that fails is logged without its query', async () => {
+test('logs a failed request without its query string', async () => {
   const lines = []
   const member = Object.assign(new FakeMember(), { members: () => undefined })
   const http = await startHttp(
@@ -55,7 +55,7 @@ test('a request that fails is logged without its query', async () => {
   expect(lines).toMatchObject([{ url: '/v1/status/peers' }])
 })
 
-test('a form of very many pairs does not hold up the member', async () => {
+test('parses a form with very many parameters in bounded CPU time, and rejects more than 100000', async () => {
   const http = await startHttp()
   onTestFinished(() => http.close())
   const before = process.cpuUsage()
@@ -64,7 +64,7 @@ test('a form of very many pairs does not hold up the member', async () => {
   expect((await http.ask('PUT', '/v2/keys/a', 'a&'.repeat(100_001))).body).toContain('at most 100000 parameters')
 })
 
-test('a query names the key that a path with the same escapes names', async () => {
+test('percent escapes in a query parameter decode to the same key as in a path', async () => {
   const http = await startHttp()
   onTestFinished(() => http.close())
   await http.ask('PUT', '/v2/keys/a%20%ff', 'value=1')

@@ -1,4 +1,4 @@
-/** What a member without a seat decides, for each thing that it may hear. */
+/** Tests the admission decision of a member whose data directory is not yet bound to a member id, for each possible reply from its peers. */
 import { describe, expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
 import { decide } from '../../../src/replica/admission/decide.ts'
@@ -53,17 +53,17 @@ const asks = (kind: string, id: string = A, more = {}) => ({
 const refuses = (code: string) => ({ kind: 'refuse', code })
 const REJOIN = { mayRejoin: true }
 
-describe('an empty founder', () => {
-  test('waits while nobody answers', () => {
+describe('an initial member with an empty data directory', () => {
+  test('waits while no peer responds', () => {
     expect(decided([SILENT])).toEqual({ kind: 'wait', reasons: ['nobody listens at http://c'] })
   })
 
-  test('founds a cluster of one at once', () => {
+  test('bootstraps a single-member cluster immediately', () => {
     const roster = { founding: 'f9', disks: { [A]: OURS } }
     expect(decided([], { initialCluster: CLUSTER.slice(0, 1) })).toMatchObject({ kind: 'begin', roster })
   })
 
-  test('founds nothing with a majority of empty ones while a member of the cluster answers', () => {
+  test('does not bootstrap with a majority of empty members while a running member responds', () => {
     const empty: PeerProbeResult = {
       url: 'http://c',
       applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} },
@@ -80,7 +80,7 @@ describe('an empty founder', () => {
       'wait',
     ],
     ['an initial member of some other cluster', running([entry('b')], {}, { clusterId: 'c2' }), 'pledge'],
-  ])('founds nothing beside %s, and remembers only what is certain', (_, answer, later) => {
+  ])('does not bootstrap after contacting %s, and remembers only conclusive replies', (_, answer, later) => {
     const empty: PeerProbeResult = {
       url: 'http://c',
       applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} },
@@ -90,7 +90,7 @@ describe('an empty founder', () => {
     expect(decided([empty], {}, undefined, application).kind).toBe(later)
   })
 
-  test('does not count founders with other flags', () => {
+  test('does not count initial members that were started with different flags', () => {
     const other: PeerProbeResult = {
       url: 'http://c',
       applicant: { clusterId: 'c2', memberId: idOf('c'), disk: 'd3', pledge: {} },
@@ -98,7 +98,7 @@ describe('an empty founder', () => {
     expect(decided([other])).toEqual({ kind: 'wait', reasons: [expect.stringMatching(/compare the flags/)] })
   })
 
-  test('claims a seat that nobody has had, and begins once a roster names its disk', () => {
+  test('claims an unused member id, and starts once the id is bound to its data directory', () => {
     expect(decided([running(FREE)])).toMatchObject(asks('claim'))
     expect(decided([running(FREE, { [A]: OURS })])).toMatchObject({ kind: 'begin', memberId: A })
   })
@@ -107,23 +107,23 @@ describe('an empty founder', () => {
     ['has seen it serve', running(SERVED)],
     ['runs an rosterless release and has seen it serve', rosterless(SERVED)],
     ['belongs to a restored cluster', running([entry('a', true, memberId('7')), ...OTHERS], {}, { clusterId: 'c2' })],
-  ])('is refused if one member %s, though another lags', (_, knowing) => {
+  ])('is rejected if one member %s, even though another member lags', (_, knowing) => {
     const lagging = 'listing' in knowing && knowing.listing.clusterId === clusterId ? [running(FREE)] : []
     expect(decided([...lagging, knowing])).toMatchObject(refuses('MUSTER_ALREADY_BOOTSTRAPPED'))
   })
 
-  test('never takes the seat of another disk, but may ask for a new one if that has never served', () => {
+  test('never claims an id bound to another data directory, but requests a new id if that one never served', () => {
     expect(decided([running(FREE, { [A]: 'd0' })])).toMatchObject(asks('retry'))
     expect(decided([running(FREE, { [A]: 'd0' }), running(SERVED)])).toMatchObject(
       refuses('MUSTER_ALREADY_BOOTSTRAPPED'),
     )
   })
 
-  test('is told that it was removed', () => {
+  test("fails with MUSTER_MEMBER_REMOVED when it is not in the running cluster's member list", () => {
     expect(decided([running(OTHERS)])).toMatchObject(refuses('MUSTER_MEMBER_REMOVED'))
   })
 
-  test('waits beside a member without a roster, which cannot grant a claim', () => {
+  test('waits if the only responding member has no binding table and so cannot admit it', () => {
     expect(decided([rosterless(FREE)])).toMatchObject({
       kind: 'wait',
       reasons: [expect.stringContaining('cannot admit')],
@@ -132,10 +132,10 @@ describe('an empty founder', () => {
   })
 })
 
-describe('a member that joins', () => {
+describe('a member that joins an existing cluster', () => {
   const EXISTING = { initialClusterState: 'existing' } as const
 
-  test('passes over one that lags, and has not heard of it', () => {
+  test('skips a lagging peer that does not list it yet', () => {
     expect(decided([running(OTHERS), running(FREE, {}, {}, 'http://c')], EXISTING)).toMatchObject(
       asks('claim', A, { url: 'http://c' }),
     )
@@ -148,14 +148,14 @@ describe('a member that joins', () => {
       [running([entry('a', false), entry('b'), entry('x', true, memberId('9'))])],
       /no match found for existing member \(9/,
     ],
-  ])('is refused where the flags do not fit: %#', (answers, said) => {
+  ])('is rejected when no peer responds or its flags do not match the member list (case %#)', (answers, said) => {
     expect(decided(answers, EXISTING)).toMatchObject({
       code: 'MUSTER_JOIN_FAILED',
       sentence: expect.stringMatching(said),
     })
   })
 
-  test('finds its URLs in any order, and where only localhost is spelt out', () => {
+  test('matches its peer URLs in any order, and treats localhost as 127.0.0.1', () => {
     const peerUrls = ['http://10.0.0.1:7', 'http://127.0.0.1:7']
     const listed = { ...entry('a', false), peerURLs: ['http://LOCALHOST:7', 'http://10.0.0.1:7'] }
     const flags = { ...EXISTING, peerUrls, initialCluster: [{ name: 'a', peerUrls }, ...CLUSTER.slice(1)] }
@@ -163,16 +163,16 @@ describe('a member that joins', () => {
   })
 })
 
-describe('a member that has had data', () => {
+describe('a member whose data is lost or damaged', () => {
   const lost: UnboundDirectory = { holds: 'lost', past: PAST }
 
-  test('never takes its old id again, and founds nothing', () => {
+  test('never reuses its old id and never bootstraps a new cluster', () => {
     expect(decided([running(FREE)], REJOIN, lost)).toMatchObject(asks('replace'))
     expect(decided([rosterless(FREE)], REJOIN, lost)).toMatchObject({ kind: 'wait' })
     expect(decided([], { ...REJOIN, initialCluster: CLUSTER.slice(0, 1) }, lost)).toMatchObject({ kind: 'wait' })
   })
 
-  test('takes the seat that an operator has added at its new address', () => {
+  test('claims the member id that an operator has added for its new address', () => {
     const moved: UnboundDirectory = {
       holds: 'lost',
       past: { ...PAST, members: [{ ...entry('a'), peerURLs: ['http://old'] }] },
@@ -182,11 +182,11 @@ describe('a member that has had data', () => {
     )
   })
 
-  test('finishes a replacement that was cut short between its two changes', () => {
+  test('completes a replacement that was interrupted between the removal and the addition', () => {
     expect(decided([running(OTHERS, { 5: OURS })], REJOIN, lost)).toMatchObject(asks('replace', '5'))
   })
 
-  test('keeps damaged files until a majority of its own founding has answered', () => {
+  test('keeps damaged files until a majority of the same cluster incarnation has confirmed the rejoin', () => {
     const damaged: UnboundDirectory = { holds: 'damaged', past: PAST }
     expect(decided([running(SERVED)], REJOIN, damaged)).toMatchObject(asks('confirm'))
     const foreign = running(SERVED, {}, { roster: { founding: 'f2', disks: {}, hadOlder: false } })
@@ -197,13 +197,13 @@ describe('a member that has had data', () => {
   })
 })
 
-test('a backup is never given up for a seat, whatever the flags say', () => {
+test('a restored backup is never discarded to join a running cluster, even if rejoining is allowed', () => {
   const backup: UnboundDirectory = { holds: 'backup', restored: bootstrap(CLUSTER, 'a', 't', {}) }
   expect(decided([running(SERVED)], REJOIN, backup)).toMatchObject(refuses('MUSTER_RESTORED_ALONE'))
   expect(decided([running(SERVED, {}, { clusterId: 'c2' })], REJOIN, backup)).toMatchObject({ kind: 'wait' })
 })
 
-test('a member that joins waits for a name that is still being looked up', () => {
+test("a joining member waits while a peer's host name is still being resolved", () => {
   const joining = { initialClusterState: 'existing' } as const
   expect(decided([SILENT, { ...SILENT, isUnasked: true }], joining).kind).toBe('wait')
   expect(decided([SILENT], joining)).toMatchObject(refuses('MUSTER_JOIN_FAILED'))

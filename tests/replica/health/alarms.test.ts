@@ -1,9 +1,9 @@
-/** What is wrong with a member's data is told once, and for as long as it is so. */
+/** Tests that an alarm about a member's data is logged once and stays active until it is cleared. */
 import { expect, test } from 'vitest'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { SILENT } from '../builders.ts'
 
-test('an alarm stands until it is cleared, and the log hears of each text once', () => {
+test('an alarm stays active until it is cleared, and each distinct message is logged once', () => {
   const lines: string[] = []
   const note = (_: object, message: string): void => void lines.push(message)
   const alarms = new Alarms({ ...SILENT, error: note, info: note })

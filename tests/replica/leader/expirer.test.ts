@@ -1,15 +1,15 @@
-/** When an expiry is proposed. */
+/** Tests when the leader proposes an expire command. */
 import { expect, test } from 'vitest'
 import { Expirer } from '../../../src/replica/leader/expirer.ts'
 
-test('nothing is proposed before something is due', () => {
+test("no expire command is proposed before a key's deadline", () => {
   const expirer = new Expirer()
   expect(expirer.due(undefined, 1000, 3)).toBeUndefined()
   expect(expirer.due(1001, 1000.9, 3)).toBeUndefined()
   expect(expirer.due(1001, 1001, 3)).toEqual({ kind: 'expire', term: 3 })
 })
 
-test('one expiry is under way at a time, and the next may follow when it was applied', () => {
+test('the next expire command is proposed only after the previous one is applied', () => {
   const expirer = new Expirer()
   expirer.proposed(7, 3)
   expect(expirer.due(1, 1000, 3)).toBeUndefined()
@@ -19,7 +19,7 @@ test('one expiry is under way at a time, and the next may follow when it was app
   expect(expirer.due(1, 1000, 3)).toEqual({ kind: 'expire', term: 3 })
 })
 
-test('one of an earlier term holds up nothing: it may be lost, and changes nothing when it is not', () => {
+test('a pending expire command from an earlier term does not block a new one', () => {
   const expirer = new Expirer()
   expirer.proposed(7, 3)
   expect(expirer.due(1, 1000, 4)).toEqual({ kind: 'expire', term: 4 })

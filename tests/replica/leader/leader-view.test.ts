@@ -1,4 +1,4 @@
-/** What clients are shown of leaders and clock. */
+/** Tests the leader information and the cluster clock that clients see. */
 import { describe, expect, test } from 'vitest'
 import type { RaftStatus } from '../../../src/raft/raft.ts'
 import { memberId } from '../../../src/raft/types.ts'
@@ -15,8 +15,8 @@ function makeView() {
   return { time, stats, view: new LeaderView({ id: ME, clock, log: SILENT, clockAheadMsMax: 1000, term: 1, stats }) }
 }
 
-describe('the clock', () => {
-  test('goes on between stamps, not for ever, and stands still without a leader', () => {
+describe('the cluster clock shown to clients', () => {
+  test('is extrapolated between timestamps up to a limit, and stops without a leader', () => {
     const { time, view } = makeView()
     view.change({ role: 'follower', term: 1, leader: OTHER }, time.nowMs)
     view.recordClock(500, time.nowMs)
@@ -29,8 +29,8 @@ describe('the clock', () => {
   })
 })
 
-describe('a leader', () => {
-  test('is new when this member has just become it, and since when is shown in wall time', () => {
+describe('a leader change', () => {
+  test('is reported only when this member first becomes leader, with the start time in wall-clock time', () => {
     const { view } = makeView()
     expect(view.sinceWallMs).toBe(0)
     expect(view.change({ role: 'leader', term: 2, leader: ME }, 200)).toBe(true)
@@ -40,7 +40,7 @@ describe('a leader', () => {
   })
 })
 
-test('each time that a leader becomes known is counted, its loss is not', () => {
+test('leaderChanges counts each newly known leader, but not the loss of a leader', () => {
   const { view, stats } = makeView()
   view.change({ role: 'follower', term: 1, leader: OTHER }, 200)
   view.change({ role: 'candidate', term: 2, leader: undefined }, 300)
@@ -49,8 +49,8 @@ test('each time that a leader becomes known is counted, its loss is not', () => 
   expect(stats.leaderChanges).toBe(2)
 })
 
-describe('a write without news', () => {
-  test('lost its leader, or the connection, or only time', () => {
+describe('a timed-out write', () => {
+  test('is classified as a lost leader, a lost connection or a plain timeout', () => {
     const { view } = makeView()
     view.change({ role: 'follower', term: 1, leader: OTHER }, 200)
     view.recordPeerContact(250)
@@ -60,7 +60,7 @@ describe('a write without news', () => {
   })
 })
 
-describe('an heir', () => {
+describe('the leadership transferee', () => {
   const [c3, d4] = [memberId('c3'), memberId('d4')]
   const follower = {
     state: 'replicate',
@@ -85,7 +85,7 @@ describe('an heir', () => {
     progress: [],
   }
 
-  test('is the voter closest behind that was heard of lately', () => {
+  test('is the recently active voter with the highest match index', () => {
     const progress = [
       { ...follower, id: OTHER },
       { ...follower, id: c3, matchIndex: 7 },
@@ -103,7 +103,7 @@ describe('an heir', () => {
     ).toBe(OTHER)
   })
 
-  test('is nobody on a follower, or when all are silent', () => {
+  test('is undefined on a follower, or when no follower is recently active', () => {
     expect(successorOf({ ...status, role: 'follower', progress: [] })).toBeUndefined()
     expect(successorOf({ ...status, progress: [{ ...follower, id: OTHER, recentActive: false }] })).toBeUndefined()
   })

@@ -1,4 +1,4 @@
-/** When a leader gives a learner its vote, and when it lets a removed member go. */
+/** Tests when the leader promotes a learner to voter, and when it stops replicating to a removed member. */
 import { expect, test } from 'vitest'
 import type { RaftStatus } from '../../../src/raft/raft.ts'
 import { type MemberId, memberId, type Proposal } from '../../../src/raft/types.ts'
@@ -31,7 +31,7 @@ function makeSteward(clientUrls: readonly string[] = ['http://x:2']) {
   return { store, state, proposed, at: (nowMs: number) => steward.proposeIfDue(raft, store.members, nowMs, number) }
 }
 
-test('a learner votes once it reaches, within a round, what was committed when the round began', () => {
+test("a learner is promoted if, within one catch-up round, it reaches the commit index from the round's start", () => {
   const { state, proposed, at } = makeSteward()
   at(0)
   state.matchIndex = 99
@@ -43,7 +43,7 @@ test('a learner votes once it reaches, within a round, what was committed when t
   expect(proposed).toEqual([{ kind: 'promote', id: NEW }])
 })
 
-test('one that is too slow for a round begins another, further on', () => {
+test('a learner that is too slow for one catch-up round starts another with a newer target index', () => {
   const { state, proposed, at } = makeSteward()
   at(0)
   state.commitIndex = 300
@@ -56,7 +56,7 @@ test('one that is too slow for a round begins another, further on', () => {
   expect(proposed).toHaveLength(1)
 })
 
-test('one that is being sent a snapshot, or was never heard of, has not caught up', () => {
+test('a learner that is receiving a snapshot or being probed is not promoted', () => {
   const { state, proposed, at } = makeSteward()
   state.matchIndex = 100
   state.progress = 'snapshot'
@@ -67,7 +67,7 @@ test('one that is being sent a snapshot, or was never heard of, has not caught u
   expect(proposed).toEqual([])
 })
 
-test('a learner whose client URLs nobody knows gets no vote: were its disk lost now, it would be taken for one that never ran', () => {
+test('a learner is not promoted until it has published its client URLs', () => {
   const { store, state, proposed, at } = makeSteward([])
   state.matchIndex = 100
   at(0)
@@ -79,7 +79,7 @@ test('a learner whose client URLs nobody knows gets no vote: were its disk lost 
   expect(proposed).toEqual([{ kind: 'promote', id: NEW }])
 })
 
-test('one that has everything and answers no heartbeat gets no vote until it does, though it was heard of a moment ago', () => {
+test('a caught-up learner is not promoted until it replies to heartbeats', () => {
   const { state, proposed, at } = makeSteward()
   state.matchIndex = 100
   state.answers = false
@@ -91,7 +91,7 @@ test('one that has everything and answers no heartbeat gets no vote until it doe
   expect(proposed).toHaveLength(1)
 })
 
-test('a removed member gets the log for a while yet, counted anew by each leader', () => {
+test('a removed member still receives the log for a grace period, which restarts with each new leader', () => {
   const { store, state, proposed, at } = makeSteward()
   store.apply({ index: 1, term: 1, stampMs: 0 }, { kind: 'removeMember', id: NEW })
   state.matchIndex = 100

@@ -1,4 +1,4 @@
-/** The level of a cluster rises when every member agrees, learners too, and once. */
+/** Tests that the cluster's feature level is raised once, when every member, including learners, supports it. */
 import { expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
 import { LevelRaiser } from '../../../src/replica/leader/level-raiser.ts'
@@ -6,7 +6,7 @@ import { LevelRaiser } from '../../../src/replica/leader/level-raiser.ts'
 const MEMBERS = { voters: [memberId('a'), memberId('b')], learners: [memberId('c')] }
 const storeAt = (level: number, authIndex = 0) => ({ level, auth: { index: authIndex } })
 
-test('it is proposed once in a term, and not when it is in use', () => {
+test('a feature level raise is proposed once per term, and not if the level is already in use', () => {
   const raiser = new LevelRaiser(() => 4)
   raiser.proposed(5)
   expect([
@@ -22,7 +22,10 @@ test.for([
   ['a member runs 1.3.0', { a: 4, b: 3, c: 4 }, 7, undefined],
   ['a learner runs 1.3.0', { a: 4, b: 4, c: 3 }, 7, undefined],
   ['a member was never reached', { a: 4, c: 4 }, 7, undefined],
-] as const)('fences go by the last handshakes, also of disconnected members: %s', ([, levels, authIndex, to]) => {
-  const raiser = new LevelRaiser((id) => levels[id] ?? 0)
-  expect(raiser.due(storeAt(3, authIndex), MEMBERS, 5)?.to).toBe(to)
-})
+] as const)(
+  "decides whether to raise the feature level to 4 (fences) from each member's last handshake: %s",
+  ([, levels, authIndex, to]) => {
+    const raiser = new LevelRaiser((id) => levels[id] ?? 0)
+    expect(raiser.due(storeAt(3, authIndex), MEMBERS, 5)?.to).toBe(to)
+  },
+)

@@ -1,4 +1,4 @@
-/** Changes of the membership that wait: asked for one at a time, again while their fate is open, and answered once. */
+/** Tests the queue of membership changes. Changes are proposed one at a time, retried while their outcome is unknown, and completed once. */
 import { expect, test } from 'vitest'
 import { memberId, type Proposal } from '../../../src/raft/types.ts'
 import { MemberChangeQueue, type MemberChangeResult } from '../../../src/replica/membership/member-changes.ts'
@@ -36,7 +36,7 @@ function makeChanges() {
   return { changes, proposed, heard, state, seen, at, add, update }
 }
 
-test('they are proposed in the order in which they came, the next when the first is decided', () => {
+test('changes are proposed in arrival order, each after the previous one is applied', () => {
   const { changes, proposed, heard, at, add } = makeChanges()
   add(B)
   add(C)
@@ -52,7 +52,7 @@ test('they are proposed in the order in which they came, the next when the first
   expect(heard).toEqual([{ ok: true }, { ok: false, refusal: 'idRemoved' }])
 })
 
-test('one that a leader drops is asked for again, and whichever entry comes first decides it', () => {
+test('a change that the leader drops is proposed again, and the first applied entry decides the result', () => {
   const { changes, proposed, heard, at, add } = makeChanges()
   add()
   at(0)
@@ -64,7 +64,7 @@ test('one that a leader drops is asked for again, and whichever entry comes firs
   expect(heard).toEqual([{ ok: true }])
 })
 
-test('one that is not taken is tried again at the next tick, not in every turn until then', () => {
+test('a rejected proposal is retried at the next tick, not in every iteration', () => {
   const { changes, proposed, state, at, add } = makeChanges()
   state.answer = 'membershipPending'
   add()
@@ -76,7 +76,7 @@ test('one that is not taken is tried again at the next tick, not in every turn u
   expect(proposed).toHaveLength(2)
 })
 
-test('one that waits for too long is given up, and so are all when the member stops', () => {
+test('a change times out at its deadline, and all pending changes fail when the member stops', () => {
   const { changes, heard, at, add } = makeChanges()
   add(B, 100)
   add(C, 200)
@@ -93,7 +93,7 @@ test('one that waits for too long is given up, and so are all when the member st
   ])
 })
 
-test('an update that is asked for again names what was seen at first; one that was overtaken is asked for anew', () => {
+test('a retried update keeps its original base index, and a superseded update is proposed with a new one', () => {
   const { changes, proposed, heard, seen, at, update } = makeChanges()
   update('http://b:2')
   at(0)
@@ -110,7 +110,7 @@ test('an update that is asked for again names what was seen at first; one that w
   expect(heard).toEqual([{ ok: true }])
 })
 
-test('where a snapshot jumped over what was proposed its fate is not known; what was not proposed goes on waiting', () => {
+test('installing a snapshot fails a proposed change with an unknown outcome, and keeps unproposed ones queued', () => {
   const { changes, proposed, heard, at, add } = makeChanges()
   add(B)
   add(C)
@@ -122,7 +122,7 @@ test('where a snapshot jumped over what was proposed its fate is not known; what
   expect(proposed).toEqual(['1: remove b2', '2: remove c3'])
 })
 
-test('no more than sixteen may wait', () => {
+test('at most sixteen changes can be queued', () => {
   const { add } = makeChanges()
   for (let i = 0; i < 16; i++) expect(add()).toBe(true)
   expect(add()).toBe(false)

@@ -1,4 +1,4 @@
-/** Changes of the membership: their bytes, and which are refused when they are applied. */
+/** Tests the encoding of membership changes, and which changes are rejected when they are applied. */
 import { describe, expect, test } from 'vitest'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
 import {
@@ -38,17 +38,20 @@ const CHANGES: readonly MemberChange[] = [
   { kind: 'forget', id: GONE },
 ]
 
-describe('the bytes of a change', () => {
-  test.each(CHANGES)('$kind comes out as it went in', (change) => {
+describe('membership change encoding', () => {
+  test.each(CHANGES)('round-trips a $kind change', (change) => {
     expect(decodeMemberChange(encodeMemberChange(change))).toEqual({ peerUrls: [], ...change })
   })
 
-  test.each(['[2,"add","d4",[]]', '[1,"grow","d4",[]]', '[1,"add","d4"]'])('%s ends the member', (text) => {
-    expect(() => decodeMemberChange(Buffer.from(text))).toThrow(/needs a newer muster/)
-  })
+  test.each(['[2,"add","d4",[]]', '[1,"grow","d4",[]]', '[1,"add","d4"]'])(
+    'throws "needs a newer muster" for the unknown encoding %s',
+    (text) => {
+      expect(() => decodeMemberChange(Buffer.from(text))).toThrow(/needs a newer muster/)
+    },
+  )
 })
 
-describe('a change', () => {
+describe('a membership change', () => {
   test.each([
     [{ kind: 'add', id: NEW, peerUrls: ['http://d:1'] }, undefined],
     [{ kind: 'add', id: A, peerUrls: ['http://d:1'] }, 'idExists'],
@@ -69,11 +72,14 @@ describe('a change', () => {
     [{ kind: 'promote', id: GONE }, 'idNotFound'],
     [{ kind: 'forget', id: GONE }, undefined],
     [{ kind: 'forget', id: A }, 'idNotFound'],
-  ] as readonly (readonly [MemberChange, string | undefined])[])('%j is refused as %s', (change, refusal) => {
-    expect(validateMemberChange(change, { voters: [A, B, C], learners: [] }, makeStore().members)).toBe(refusal)
-  })
+  ] as readonly (readonly [MemberChange, string | undefined])[])(
+    '%j has the rejection reason %s',
+    (change, refusal) => {
+      expect(validateMemberChange(change, { voters: [A, B, C], learners: [] }, makeStore().members)).toBe(refusal)
+    },
+  )
 
-  test('that comes again late undoes nothing, also where somebody else put back in between what it found', () => {
+  test("is rejected as a late duplicate, even if the member's URLs were changed back in the meantime", () => {
     const store = makeStore()
     const seenIndex = store.members.modifiedIndexOf(A)
     const change: MemberChange = { kind: 'update', id: A, peerUrls: ['http://a:2'], seenIndex }
@@ -89,7 +95,7 @@ describe('a change', () => {
     expect(refused()).toBe('overtaken')
   })
 
-  test('never takes the last vote, also where learners are left', () => {
+  test('cannot remove the last voter, even if learners remain', () => {
     const { members } = makeStore()
     expect(validateMemberChange({ kind: 'remove', id: A }, { voters: [A], learners: [B, C] }, members)).toBe(
       'lastVoter',
@@ -97,7 +103,7 @@ describe('a change', () => {
     expect(validateMemberChange({ kind: 'remove', id: B }, { voters: [A], learners: [B, C] }, members)).toBeUndefined()
   })
 
-  test('adds nobody while sixteen learners wait already, however many members vote', () => {
+  test('cannot add a member while there are already sixteen learners', () => {
     const { members } = makeStore()
     const learners = Array.from({ length: LEARNERS_MAX }, (_, i) => memberId(`f${i.toString(16)}`))
     const add: MemberChange = { kind: 'add', id: NEW, peerUrls: ['http://d:1'] }
@@ -105,7 +111,7 @@ describe('a change', () => {
     expect(validateMemberChange(add, { voters: [A, B, C], learners: learners.slice(1) }, members)).toBeUndefined()
   })
 
-  test('tells core and store of the same', () => {
+  test('maps to the matching Raft change and store command', () => {
     expect(CHANGES.map((change) => coreChangeOf(change)?.kind)).toEqual([
       'addLearner',
       undefined,

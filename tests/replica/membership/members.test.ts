@@ -1,4 +1,4 @@
-/** A change of the membership as one replica lives it: core, list, transport and disk agree. */
+/** Tests that a membership change on one replica keeps Raft, the member list, the transport and the disk consistent. */
 import { expect, test } from 'vitest'
 import { RAFT_DEFAULTS } from '../../../src/raft/config.ts'
 import { memberId } from '../../../src/raft/types.ts'
@@ -32,7 +32,7 @@ function change(replica: Replica, request: MemberRequest): MemberChangeResult | 
   return heard
 }
 
-test('a member that is added is a learner, is listed, is talked to, and is on disk at once', () => {
+test('an added member becomes a learner, is listed, is passed to the transport and is persisted immediately', () => {
   const { replica, told } = makeLoneReplica()
   replica.changeMembers({ kind: 'add', id: NEW, peerUrls: URLS }, () => {})
   const saving = turns(replica).filter(({ checkpoint }) => checkpoint !== undefined)
@@ -46,7 +46,7 @@ test('a member that is added is a learner, is listed, is talked to, and is on di
   expect(replica.members.isAlone).toBe(true)
 })
 
-test('one that moves is talked to elsewhere, one that is removed for a while yet where it was', () => {
+test('an updated member is contacted at its new URLs, and a removed member stays connected for a while', () => {
   const { replica, told } = makeLoneReplica()
   change(replica, { kind: 'add', id: NEW, peerUrls: URLS })
   const moved = ['http://b:2390']
@@ -57,7 +57,7 @@ test('one that moves is talked to elsewhere, one that is removed for a while yet
   expect(replica.members.receivesLog(NEW)).toBe(true)
 })
 
-test('a removed member is let go after a while, and counted no more', () => {
+test('a removed member is dropped from the transport and the statistics after a grace period', () => {
   const { replica, told, pass } = makeLoneReplica()
   change(replica, { kind: 'add', id: NEW, peerUrls: URLS })
   change(replica, { kind: 'remove', id: NEW })
@@ -73,7 +73,7 @@ test('a removed member is let go after a while, and counted no more', () => {
   expect(replica.stats.followers.has(NEW)).toBe(false)
 })
 
-test('what is refused changes nothing, and the only voter cannot go', () => {
+test('removing the last voter or an unknown member is rejected and changes nothing', () => {
   const { replica, told, state } = makeLoneReplica()
   const before = replica.members.membership
   expect(change(replica, { kind: 'remove', id: replica.id })).toEqual({ ok: false, refusal: 'lastVoter' })
@@ -83,7 +83,7 @@ test('what is refused changes nothing, and the only voter cannot go', () => {
   expect(state.removed).toBe(0)
 })
 
-test('a removed learner that starts again may stand, though it never voted: the disk does not say whether it did', () => {
+test('a removed learner may campaign after a restart, because the disk does not record whether it was a voter', () => {
   const { replica: leader } = makeLoneReplica()
   change(leader, { kind: 'add', id: NEW, peerUrls: URLS })
   change(leader, { kind: 'remove', id: NEW })
@@ -112,7 +112,7 @@ test('a removed learner that starts again may stand, though it never voted: the 
   expect(replica.roleView.role).toBe('preCandidate')
 })
 
-test('a replica that stops takes no more changes, and answers those that wait', () => {
+test('a stopped replica fails pending and new membership changes with MUSTER_STOPPED', () => {
   const { replica } = makeReplica(['a', 'b', 'c'])
   const heard: MemberChangeResult[] = []
   const ask = (): void => replica.changeMembers({ kind: 'remove', id: replica.id }, (answer) => heard.push(answer))
@@ -125,7 +125,7 @@ test('a replica that stops takes no more changes, and answers those that wait', 
   ])
 })
 
-test("the loss of a voter's disk is told once, and its messages count no more", () => {
+test('a voter that lost its log is logged once, and its messages are ignored', () => {
   const lines: string[] = []
   const nothing = (): void => {}
   const log = { debug: nothing, info: nothing, warn: nothing, error: (_: object, line: string) => lines.push(line) }

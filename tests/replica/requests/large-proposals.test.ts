@@ -1,4 +1,4 @@
-/** Large proposals at a leader: a few at a time, with rests between them. */
+/** Tests how the leader throttles large proposals: a few at a time, with pauses between them. */
 
 import { describe, expect, test } from 'vitest'
 import type { Propose } from '../../../src/raft/message.ts'
@@ -26,14 +26,14 @@ function propose(term: number, ...proposals: readonly Proposal[]): Propose {
   return { kind: 'propose', from: FOLLOWER, to: LEADER, term, proposals }
 }
 
-test('renewals wait for no rest, however many share an entry', () => {
+test('TTL renewals are never throttled, however many share an entry', () => {
   const data = encodeCommand(command.renew(Array(1000).fill('/services/web/one'), 30_000))
   const message = propose(1, { ...proposal(1, 0), data })
   expect(new LargeProposals(BOUNDS).holdBackLarge(message)).toBe(message)
 })
 
-describe('of a follower', () => {
-  test('small ones pass, large ones are kept until their turn', () => {
+describe('proposals forwarded by a follower', () => {
+  test('small proposals pass through, and large ones are queued', () => {
     const large = new LargeProposals(BOUNDS)
     const small = propose(1, proposal(1, 10))
     expect(large.holdBackLarge(small)).toBe(small)
@@ -47,7 +47,7 @@ describe('of a follower', () => {
     ])
   })
 
-  test('those beyond the bound are dropped, and there is room again when some have gone', () => {
+  test('large proposals are dropped while the queue is full, and accepted again once it drains', () => {
     const large = new LargeProposals(BOUNDS)
     for (const seq of [1, 2, 3]) large.holdBackLarge(propose(1, proposal(seq, 150)))
     large.mayAppend(1, 0, 0)
@@ -60,7 +60,7 @@ describe('of a follower', () => {
     ])
   })
 
-  test('those of an earlier term are forgotten', () => {
+  test('queued proposals from an earlier term are discarded', () => {
     const large = new LargeProposals(BOUNDS)
     large.mayAppend(1, 0, 0)
     large.holdBackLarge(propose(1, proposal(1, 150)))
@@ -71,7 +71,7 @@ describe('of a follower', () => {
   })
 })
 
-test('own ones and those of followers take turns; own ones that fit go together', () => {
+test('local and forwarded large proposals alternate, and local ones are batched up to the size limit', () => {
   const large = new LargeProposals(BOUNDS)
   for (const seq of [1, 2]) large.holdBackLarge(propose(0, proposal(seq, 50)))
   const own = [proposal(7, 50), proposal(8, 50), proposal(9, 50)]
@@ -84,7 +84,7 @@ test('own ones and those of followers take turns; own ones that fit go together'
   expect(large.next([proposal(10, 500)])).toEqual({ ownCount: 1 })
 })
 
-test('the next waits until the last are written, and then twice as long, if anybody else is there', () => {
+test('a large proposal waits for the previous write, plus twice its duration if there is other traffic', () => {
   const large = new LargeProposals(BOUNDS)
   expect(large.mayAppend(1, 0, 4)).toBe(true)
   large.markAppended(0, 5)
@@ -99,7 +99,7 @@ test('the next waits until the last are written, and then twice as long, if anyb
   expect([large.mayAppend(1, 250, 6), large.mayAppend(1, 250, 7)]).toEqual([false, true])
 })
 
-test('a leader applies one large write after the other, and small ones between', () => {
+test('a leader applies large writes one at a time and lets small writes through in between', () => {
   const { replica, pass } = makeReplica()
   turns(replica)
   const answered: string[] = []

@@ -1,4 +1,4 @@
-/** What clients ask for, on its way in. */
+/** Tests how client requests are prepared before they are proposed. */
 import { expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
 import { MemberChangeQueue } from '../../../src/replica/membership/member-changes.ts'
@@ -23,7 +23,7 @@ function makeRequests() {
   return { store, requests }
 }
 
-test('an update names the change that it has seen last; asked of one that has not heard of the member yet, none, and so it undoes no later one', () => {
+test("a member update carries the index of that member's last known change, or 0 if the member is unknown", () => {
   const { store, requests } = makeRequests()
   const request = { kind: 'update', id: NEW, peerUrls: ['http://b:3'] } as const
   expect(requests.changeProposer.prepare(request)).toEqual({ ...request, seenIndex: 0 })

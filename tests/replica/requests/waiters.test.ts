@@ -1,4 +1,4 @@
-/** The fate of every write and read that waits. */
+/** Tests how pending writes and reads complete, fail or are retried. */
 import { describe, expect, test } from 'vitest'
 import type { Propose } from '../../../src/raft/message.ts'
 import { memberId } from '../../../src/raft/types.ts'
@@ -14,8 +14,8 @@ function refused(code: RequestFailureCode) {
   return [{ ok: false, condition: code }]
 }
 
-describe('writes', () => {
-  test('are told their outcome when the answers are handed out, and not before', () => {
+describe('pending writes', () => {
+  test('receive their outcome exactly once, when flush() is called', () => {
     const waiters = new RequestWaiters(10, 1000)
     const waiter = makeWaiter(1)
     waiters.addWrite(waiter)
@@ -27,7 +27,7 @@ describe('writes', () => {
     expect(waiter.heard).toEqual([OUTCOME])
   })
 
-  test('that no leader was found for in time were certainly not applied', () => {
+  test('fail with MUSTER_NO_LEADER if they were not proposed before their deadline', () => {
     const waiters = new RequestWaiters(10, 1000)
     const waiter = makeWaiter(1, 1000)
     waiters.addWrite(waiter)
@@ -39,7 +39,7 @@ describe('writes', () => {
     expect([waiters.unproposed(), waiters.find(1)]).toEqual([[], undefined])
   })
 
-  test('that a leader has and that time ran out for have an unknown fate', () => {
+  test('time out with an unknown outcome if they were already proposed', () => {
     const waiters = new RequestWaiters(10, 1000)
     const waiter = makeWaiter(1, 1000)
     waiters.addWrite(waiter)
@@ -49,7 +49,7 @@ describe('writes', () => {
     expect(waiter.heard).toEqual(refused('MUSTER_TIMEOUT_CONNECTION_LOST'))
   })
 
-  test('of several earlier terms go back in the order of their deadlines, and one that time ran out for is not proposed', () => {
+  test('are requeued from earlier terms in deadline order, and are not proposed after they expire', () => {
     const waiters = new RequestWaiters(10, 1000)
     const [first, second] = [makeWaiter(1, 1000), makeWaiter(2, 2000)]
     waiters.addWrite(first)
@@ -65,7 +65,7 @@ describe('writes', () => {
     expect(waiters.unproposed()).toEqual([second])
   })
 
-  test('that never left are proposed again at the next tick, in the order in which they came; others of that term are not', () => {
+  test('are proposed again in arrival order at the next tick if the transport never sent them', () => {
     const waiters = new RequestWaiters(10, 1000)
     const [first, second, third, later] = [makeWaiter(1), makeWaiter(2), makeWaiter(3), makeWaiter(4)]
     for (const waiter of [first, second, third]) waiters.addWrite(waiter)
@@ -81,7 +81,7 @@ describe('writes', () => {
     expect(waiters.unproposed()).toEqual([second, third, later])
   })
 
-  test('that never left and find no leader until their deadline are known not to have been applied', () => {
+  test('fail with MUSTER_NO_LEADER if they were never sent and their deadline passes', () => {
     const waiters = new RequestWaiters(10, 1000)
     const waiter = makeWaiter(1, 1000)
     waiters.addWrite(waiter)
@@ -93,7 +93,7 @@ describe('writes', () => {
     expect(waiters.unproposed()).toEqual([])
   })
 
-  test('wait up to a bound in bytes, and one alone always may', () => {
+  test('are limited by total bytes, but a single write of any size is allowed', () => {
     const bytes = makeWaiter(1).proposal.data.length
     const waiters = new RequestWaiters(10, bytes + 1)
     expect(waiters.limitReached(1_000_000)).toBeUndefined()
@@ -108,7 +108,7 @@ describe('writes', () => {
     expect(waiters.limitReached(1_000_000)).toBeUndefined()
   })
 
-  test('that the core has no room for were certainly not applied', () => {
+  test('fail with MUSTER_OVERLOADED if Raft rejects them, without affecting writes already proposed', () => {
     const waiters = new RequestWaiters(10, 1000)
     const [first, second] = [makeWaiter(1), makeWaiter(2)]
     waiters.addWrite(first)
@@ -123,7 +123,7 @@ describe('writes', () => {
     expect(waiters.find(1)).toBe(first)
   })
 
-  test('of an earlier term are proposed again when a later one begins, before those that came after them', () => {
+  test('are proposed again, ahead of newer writes, when a new term begins', () => {
     const waiters = new RequestWaiters(10, 1000)
     const [first, second, third] = [makeWaiter(1), makeWaiter(2), makeWaiter(3)]
     waiters.addWrite(first)
@@ -138,7 +138,7 @@ describe('writes', () => {
     expect(waiters.unproposed()).toEqual([])
   })
 
-  test('that a snapshot jumped over have an unknown fate; those of later terms and those not proposed wait on', () => {
+  test('fail with an unknown outcome if a snapshot covers their term, and otherwise keep waiting', () => {
     const waiters = new RequestWaiters(10, 1000)
     const [jumped, later, waiting] = [makeWaiter(1), makeWaiter(2), makeWaiter(3)]
     waiters.addWrite(jumped)
@@ -152,7 +152,7 @@ describe('writes', () => {
     expect(waiters.unproposed()).toEqual([waiting])
   })
 
-  test('and reads end together when the member stops', () => {
+  test('fail with MUSTER_STOPPED, together with pending reads, when the member stops', () => {
     const waiters = new RequestWaiters(10, 1000)
     const waiter = makeWaiter(1)
     const heard: unknown[] = []
@@ -169,7 +169,7 @@ describe('writes', () => {
     expect(waiters.size).toBe(0)
   })
 
-  test('have no room past the limit, reads counted', () => {
+  test('share the in-flight limit with pending reads', () => {
     const waiters = new RequestWaiters(2, 1000)
     waiters.addWrite(makeWaiter(1))
     expect(waiters.limitReached(0)).toBeUndefined()
@@ -177,7 +177,7 @@ describe('writes', () => {
     expect(waiters.limitReached(0)).toBe('inFlightMax')
   })
 
-  test('may ask again from inside an answer', () => {
+  test('can submit another write from their callback', () => {
     const waiters = new RequestWaiters(10, 1000)
     const again = makeWaiter(2)
     const first = { ...makeWaiter(1), done: () => waiters.addWrite(again) }
@@ -188,14 +188,14 @@ describe('writes', () => {
   })
 })
 
-describe('reads', () => {
+describe('pending reads', () => {
   function makeRead(waiters: RequestWaiters, deadlineMs = 1000) {
     const heard: unknown[] = []
     waiters.addRead((answer) => heard.push(answer), deadlineMs)
     return heard
   }
 
-  test('are answered once leadership was proved and what it covers is applied', () => {
+  test('complete once leadership is confirmed and the read index is applied', () => {
     const waiters = new RequestWaiters(10, 1000)
     const heard = [makeRead(waiters), makeRead(waiters)]
     const context = waiters.batchReads()
@@ -211,7 +211,7 @@ describe('reads', () => {
     expect(waiters.size).toBe(0)
   })
 
-  test('whose question was dropped are asked for again at the next tick, not at once', () => {
+  test('are retried at the next tick, not immediately, when Raft drops them', () => {
     const waiters = new RequestWaiters(10, 1000)
     const heard = makeRead(waiters)
     waiters.readDropped(waiters.batchReads())
@@ -224,7 +224,7 @@ describe('reads', () => {
     expect(heard).toEqual([undefined])
   })
 
-  test('end at their own deadline, also behind one that may wait longer', () => {
+  test('time out at their own deadline, even when queued behind a read with a later deadline', () => {
     const waiters = new RequestWaiters(10, 1000)
     const [long, short] = [makeRead(waiters, 5000), makeRead(waiters, 1000)]
     waiters.batchReads()

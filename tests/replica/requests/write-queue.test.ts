@@ -1,7 +1,7 @@
 /**
- * The line of waiting writes behaves as a Map does.
+ * Tests that the queue of pending writes behaves like a Map.
  *
- * `TEST_SEED=n` plays a failed run again.
+ * `TEST_SEED=n` replays a failed run.
  */
 
 import { expect, test } from 'vitest'
@@ -11,7 +11,7 @@ import { SEED } from '../../support/search.ts'
 
 const STEPS = 5000
 
-test(`writes come and go in any order as in a Map (seed ${SEED})`, () => {
+test(`behaves like a Map under random adds and deletes (seed ${SEED})`, () => {
   const prng = new Prng(SEED)
   const line = new WriteQueue<string>()
   const model = new Map<number, string>()
@@ -31,7 +31,7 @@ test(`writes come and go in any order as in a Map (seed ${SEED})`, () => {
   }
 })
 
-test('writes may be deleted while the line is walked', () => {
+test('writes can be deleted while the queue is being iterated', () => {
   const line = new WriteQueue<number>()
   const all = Array.from({ length: 500 }, (_, seq) => seq)
   for (const seq of all) line.add(seq, seq)
@@ -40,7 +40,7 @@ test('writes may be deleted while the line is walked', () => {
   expect([line.size, seen]).toEqual([0, all])
 })
 
-test('a write that stays long does not make the line keep a place for each that passes', () => {
+test('a long-pending write does not make the queue keep a slot for every completed write', () => {
   const line = new WriteQueue<number>()
   line.add(0, 0)
   for (let seq = 1; seq <= 10_000; seq++) {
@@ -51,7 +51,7 @@ test('a write that stays long does not make the line keep a place for each that 
   expect(line.places).toBeLessThan(100)
 })
 
-test('a number is used once', () => {
+test('a sequence number cannot be reused', () => {
   const line = new WriteQueue<string>()
   line.add(7, 'first')
   line.delete(7)

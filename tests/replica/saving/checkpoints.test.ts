@@ -1,4 +1,4 @@
-/** When a checkpoint is due, what counts as saved, and who hears of it. */
+/** Tests when a checkpoint is due, when the saved index advances, and when callers are notified. */
 import { describe, expect, test, vi } from 'vitest'
 import { type CheckpointBounds, type CheckpointCapacity, Checkpoints } from '../../../src/replica/saving/checkpoints.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
@@ -21,8 +21,8 @@ function make(bounds: Partial<CheckpointBounds> = {}, room?: () => CheckpointCap
   return { rig, checkpoints, take, turn }
 }
 
-describe('a checkpoint is due', () => {
-  test('after so many entries, which are then counted anew', () => {
+describe('checkpoint scheduling', () => {
+  test('takes a checkpoint each time the entry count threshold is reached', () => {
     const { turn } = make()
     for (const appliedIndex of [10, 20]) {
       expect(turn(9)).toBeUndefined()
@@ -32,7 +32,7 @@ describe('a checkpoint is due', () => {
     }
   })
 
-  test('after so many bytes of commands', () => {
+  test('takes a checkpoint each time the command byte threshold is reached', () => {
     const { turn } = make({ bytes: 1000 })
     expect(turn(1, 999)).toBeUndefined()
     turn(1, 1)?.onFinished(true)
@@ -40,7 +40,7 @@ describe('a checkpoint is due', () => {
     expect(turn(1, 1)).toBeDefined()
   })
 
-  test('after a short command that removes many bytes', () => {
+  test('takes a checkpoint after a small command that deletes many bytes', () => {
     const { rig, turn } = make({ bytes: 10_000 })
     rig.do(command.set('/k', 'v'.repeat(20_000)))
     rig.store.captureCheckpoint()
@@ -49,7 +49,7 @@ describe('a checkpoint is due', () => {
     expect(turn(1)).toBeDefined()
   })
 
-  test('beside one that is being written only at four times the bound', () => {
+  test('starts a second concurrent checkpoint only at four times the threshold', () => {
     const { turn } = make()
     expect([turn(10), turn(39), turn(1)].map((checkpoint) => checkpoint?.marks.appliedIndex)).toEqual([
       10,
@@ -58,7 +58,7 @@ describe('a checkpoint is due', () => {
     ])
   })
 
-  test('beside one that is being written not for a delete, however much it removes', () => {
+  test('does not start a second concurrent checkpoint for a delete, however large', () => {
     const { rig, turn } = make({ bytes: 10_000 })
     rig.do(command.set('/k', 'v'.repeat(200_000)))
     const first = turn(1)
@@ -68,7 +68,7 @@ describe('a checkpoint is due', () => {
     expect(turn(0)?.checksum.count).toBe(0)
   })
 
-  test('after a removed directory is swept, or at four times the bound', () => {
+  test('waits until a removed directory is cleaned up, or until four times the threshold', () => {
     const [patient, overdue] = [make(), make()]
     for (const { rig, turn } of [patient, overdue]) {
       rig.do(command.set('/d/k'))
@@ -80,7 +80,7 @@ describe('a checkpoint is due', () => {
     expect(overdue.turn(1)?.checksum.count).toBe(0)
   })
 
-  test('not for what a snapshot has replaced', () => {
+  test('resets the entry count when a snapshot is installed', () => {
     const { checkpoints, turn } = make()
     turn(9)
     checkpoints.onSnapshotInstalled(100)
@@ -89,7 +89,7 @@ describe('a checkpoint is due', () => {
 })
 
 describe('the saved index', () => {
-  test('moves when the disk has the checkpoint, not when it is cut', () => {
+  test('advances when the checkpoint is on disk, not when it is captured', () => {
     const { checkpoints, turn } = make()
     const checkpoint = turn(10)
     turn(5)
@@ -98,7 +98,7 @@ describe('the saved index', () => {
     expect([checkpoints.savedIndex, checkpoints.fullIndex]).toEqual([10, 0])
   })
 
-  test('does not go back when a snapshot has overtaken a checkpoint', () => {
+  test('does not go backwards when a checkpoint completes after a newer snapshot was installed', () => {
     const { checkpoints, turn } = make()
     const checkpoint = turn(10)
     checkpoints.onSnapshotInstalled(100)
@@ -107,8 +107,8 @@ describe('the saved index', () => {
   })
 })
 
-describe('whoever asks for one', () => {
-  test('hears at once if nothing is unsaved, but gets a whole one all the same', () => {
+describe('a checkpoint request', () => {
+  test('completes immediately if nothing is unsaved, unless a full checkpoint is requested', () => {
     const { checkpoints, take } = make()
     const done = vi.fn()
     checkpoints.request(done, false)
@@ -117,7 +117,7 @@ describe('whoever asks for one', () => {
     expect([take()?.isFull, done.mock.calls.length]).toEqual([true, 1])
   })
 
-  test.each([0, 1])('waits for the one under way, and for the %i entries after it', (count) => {
+  test.each([0, 1])('waits for the checkpoint in progress and for the %i entries applied after it', (count) => {
     const { checkpoints, take, turn } = make()
     const done = vi.fn()
     const first = turn(10)
@@ -129,7 +129,7 @@ describe('whoever asks for one', () => {
     expect([done.mock.calls.length, checkpoints.savedIndex]).toEqual([1, 10 + count])
   })
 
-  test('waits for a whole one if the saved state turns out to be damaged', () => {
+  test('waits for a full checkpoint if the saved state turns out to be damaged', () => {
     const { checkpoints, take, turn } = make()
     const done = vi.fn()
     checkpoints.request(done, false)
@@ -147,8 +147,8 @@ describe('whoever asks for one', () => {
   })
 })
 
-describe('on a disk that is short of room', () => {
-  test('a checkpoint is deferred without blocking its caller, and is taken once there is room', () => {
+describe('checkpoints when disk space is low', () => {
+  test('a checkpoint is deferred without blocking its caller, and is taken once space is available', () => {
     let room: CheckpointCapacity = 'none'
     const { checkpoints, take, turn } = make({}, () => room)
     const done = vi.fn()
@@ -167,7 +167,7 @@ describe('on a disk that is short of room', () => {
     expect(take()).toMatchObject({ isWhole: true })
   })
 
-  test('a checkpoint of the keys only gives up all past events', () => {
+  test('a keys-only checkpoint discards all event history', () => {
     const { rig, turn } = make({}, () => 'keysOnly')
     rig.do(command.set('/a'))
     const checkpoint = turn(10)

@@ -1,8 +1,8 @@
-/** Who waits for the log to be synced. */
+/** Tests callbacks that wait for the log to be synced. */
 import { expect, test } from 'vitest'
 import { Flusher } from '../../../src/replica/saving/flusher.ts'
 
-test('whoever asks hears when the disk has the flush that began after, not one that was under way', () => {
+test('a flush request completes with the next flush, not with one that is already in progress', () => {
   const flusher = new Flusher()
   const heard: string[] = []
   flusher.request(() => heard.push('first'))

@@ -1,12 +1,12 @@
-/** How much log is kept. */
+/** Tests how much of the Raft log is retained. */
 import { describe, expect, test } from 'vitest'
 import { LogRetention } from '../../../src/replica/saving/log-retention.ts'
 import { makeEntry } from '../builders.ts'
 
 const ALL = Number.POSITIVE_INFINITY
 
-describe('the log', () => {
-  test('keeps at least what was promised, and not much more', () => {
+describe('log retention', () => {
+  test('keeps at least the configured number of entries, and not many more', () => {
     const keeper = new LogRetention({ entriesMax: 32, bytesMax: 1024 * 1024 })
     let start = 0
     for (let index = 1; index <= 500; index++) {
@@ -18,7 +18,7 @@ describe('the log', () => {
     }
   })
 
-  test('is trimmed by bytes too, down to its last step', () => {
+  test('also trims by bytes, but keeps the newest entries', () => {
     const keeper = new LogRetention({ entriesMax: 1000, bytesMax: 10_000 })
     let start: number | undefined
     for (let index = 1; index <= 100; index++) {
@@ -29,7 +29,7 @@ describe('the log', () => {
     expect(start).toBeLessThan(100)
   })
 
-  test('waits for followers that are being heard, by count and by bytes', () => {
+  test('keeps entries for an active follower beyond the count and byte limits', () => {
     const keeper = new LogRetention({ entriesMax: 32, bytesMax: 100_000 })
     for (let index = 1; index <= 200; index++) keeper.applied(makeEntry(index, 1))
     expect(keeper.trimTo(10, ALL)).toBeLessThanOrEqual(10)
@@ -39,7 +39,7 @@ describe('the log', () => {
     expect(keeper.trimTo(ALL, ALL)).toBeGreaterThan(250)
   })
 
-  test('waits no longer when it is four times too large: memory is worth more than one slow follower', () => {
+  test('stops keeping entries for a slow follower at four times the byte limit', () => {
     const keeper = new LogRetention({ entriesMax: 32, bytesMax: 100_000 })
     let start = 0
     for (let index = 1; index <= 1000; index++) {
@@ -50,7 +50,7 @@ describe('the log', () => {
     expect(start).toBeGreaterThan(590)
   })
 
-  test('on a disk that is short of room, waits for followers only within the bound of bytes', () => {
+  test('keeps entries for followers only up to the byte limit when disk space is low', () => {
     const keeper = new LogRetention({ entriesMax: 32, bytesMax: 100_000 })
     for (let index = 1; index <= 100; index++) keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
     expect(keeper.trimTo(0, ALL, true)).toBeUndefined()
@@ -59,13 +59,13 @@ describe('the log', () => {
     expect(keeper.trimTo(0, ALL, true)).toBe(200)
   })
 
-  test('keeps what no checkpoint holds, however large it is', () => {
+  test('keeps all entries that no checkpoint covers, regardless of size', () => {
     const keeper = new LogRetention({ entriesMax: 1, bytesMax: 1000 })
     for (let index = 1; index <= 100; index++) keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
     expect([0, 40, 40, 41].map((savedIndex) => keeper.trimTo(ALL, savedIndex))).toEqual([undefined, 40, undefined, 41])
   })
 
-  test('asks for nothing twice, and for nothing after a snapshot took its place', () => {
+  test('never returns the same trim index twice, and returns none after a snapshot resets the log', () => {
     const keeper = new LogRetention({ entriesMax: 1, bytesMax: 1024 * 1024 })
     for (let index = 1; index <= 10; index++) keeper.applied(makeEntry(index, 1))
     expect(keeper.trimTo(ALL, ALL)).toBe(9)

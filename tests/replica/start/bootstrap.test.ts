@@ -1,4 +1,4 @@
-/** What a new cluster starts from: ids as etcd computes them, and the same state on every member. */
+/** Tests the initial state of a new cluster: ids are computed as in etcd, and every member starts with the same state. */
 import { createHash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
@@ -15,20 +15,20 @@ function sha1Head(bytes: Buffer): string {
   return createHash('sha1').update(bytes).digest().subarray(0, 8).toString('hex').replace(/^0+/, '')
 }
 
-describe('ids', () => {
-  test('are those of an etcd with default options', () => {
+describe('member and cluster ids', () => {
+  test('match those of an etcd with default options', () => {
     const id = initialMemberId(['http://localhost:2380'], 'etcd-cluster')
     expect(id).toBe('8e9e05c52164694d')
     expect(clusterId([id])).toBe('cdf818194e3a8c32')
   })
 
-  test('of a member come from its sorted peer URLs and the token', () => {
+  test('a member id is the hash of the sorted peer URLs and the cluster token', () => {
     const [, second] = MEMBERS
     const wanted = sha1Head(Buffer.from('http://10.0.0.2:2381http://127.0.0.1:2381tok'))
     expect(initialMemberId(second?.peerUrls ?? [], 'tok')).toBe(wanted)
   })
 
-  test('of a cluster come from its members in ascending order, eight bytes each', () => {
+  test('a cluster id is the hash of the sorted member ids, eight bytes each', () => {
     const bytes = Buffer.from('00000000000000ab1000000000000000ffffffffffffffff', 'hex')
     const ids = ['ffffffffffffffff', 'ab', '1000000000000000'].map(memberId)
     expect(clusterId(ids)).toBe(sha1Head(bytes))
@@ -36,7 +36,7 @@ describe('ids', () => {
 })
 
 describe('a new cluster', () => {
-  test('is the same to each of its members, whatever the order of the options', () => {
+  test('has the same initial state on every member, regardless of the order of the member list', () => {
     const [a, b] = [bootstrap(MEMBERS, 'n1', 'tok', {}), bootstrap([...MEMBERS].reverse(), 'n3', 'tok', {})]
     expect(a.raft.identity.clusterId).toBe(b.raft.identity.clusterId)
     expect(a.raft.identity.memberId).not.toBe(b.raft.identity.memberId)
@@ -46,13 +46,13 @@ describe('a new cluster', () => {
     expect(a.store.members.list().map((member) => member.peerURLs)).toContainEqual(MEMBERS[1]?.peerUrls)
   })
 
-  test('has its members on disk before the first entry', () => {
+  test('includes its member list in the initial checkpoint', () => {
     expect([...bootstrap(MEMBERS, 'n1', 'tok', {}).store.captureCheckpoint(true).changes].length).toBeGreaterThan(
       MEMBERS.length,
     )
   })
 
-  test('does not know a member that is not named', () => {
+  test('cannot be bootstrapped under a name that is not in the member list', () => {
     expect(() => bootstrap(MEMBERS, 'n4', 'tok', {})).toThrow(/cannot bootstrap as "n4"/)
   })
 })

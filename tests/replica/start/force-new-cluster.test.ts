@@ -1,4 +1,4 @@
-/** A cluster of one, made of the data of a member whose cluster is dead. */
+/** Tests creating a single-member cluster from the data of a member whose cluster is lost. */
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { EntryKind } from '../../../src/raft/types.ts'
@@ -26,7 +26,7 @@ function deadMember() {
   return { dead, store }
 }
 
-test('keeps the tree, with what only the log held, and its indexes; of the members nobody but itself', () => {
+test('keeps all keys and indexes, including uncommitted log entries, and removes all other members', () => {
   const { dead, store } = deadMember()
   const before = store.storeIndex
   const raft = toSingleMemberCluster(dead, store, URLS, 1)
@@ -42,7 +42,7 @@ test('keeps the tree, with what only the log held, and its indexes; of the membe
   expect(raft.entries).toEqual([])
 })
 
-test('is another cluster than the one that died, and than one made before', () => {
+test("gets a cluster id that differs from the old cluster's and from an earlier forced cluster's", () => {
   const ids = [1, 2].map((wallMs) => {
     const { dead, store } = deadMember()
     return { old: dead.identity.clusterId, now: toSingleMemberCluster(dead, store, URLS, wallMs).identity.clusterId }
@@ -50,7 +50,7 @@ test('is another cluster than the one that died, and than one made before', () =
   expect(new Set([ids[0]?.old, ids[0]?.now, ids[1]?.now]).size).toBe(3)
 })
 
-test('stands on disk without an entry of the old log', async () => {
+test('is persisted without any entry of the old log', async () => {
   const { dead, store } = deadMember()
   const files = new MemoryFiles()
   const disk = await files.open()

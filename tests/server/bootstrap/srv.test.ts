@@ -1,4 +1,4 @@
-/** First members by the SRV records of a domain, from a fake resolver and from a name server on loopback. */
+/** Tests discovery of the initial members from the SRV records of a domain, with a fake resolver and with a DNS server on loopback. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { resolveInitialCluster, resolvePeers } from '../../../src/server/bootstrap/initial-cluster.ts'
 import { lookUpSrvCluster, lookUpSrvPeers, type Resolver } from '../../../src/server/bootstrap/srv.ts'
@@ -36,8 +36,8 @@ const HOSTS: Zone = {
   '10.0.0.2': ['10.0.0.2'],
 }
 
-describe('the members that SRV records name', () => {
-  test('the one at an address and port of ours is this member, the others are numbered', async () => {
+describe('initial members from SRV records', () => {
+  test('the record that matches the advertised peer URL gets the local name, and the others are numbered', async () => {
     const zone = { ...HOSTS, [PLAIN]: [['a.example.com', 2380] as const, ['b.example.com', 2380] as const] }
     const cluster = await lookUpSrvCluster(options(zone), 'two', [parseEndpoint('http://10.0.0.2:2380')])
     expect(cluster.map(({ name, peerUrls }) => [name, peerUrls.map(({ href }) => href)])).toEqual([
@@ -46,14 +46,14 @@ describe('the members that SRV records name', () => {
     ])
   })
 
-  test('both services count, and one of them is enough', async () => {
+  test('uses both the TLS and the plain SRV service, and needs only one of them', async () => {
     const both = { ...HOSTS, [SECURE]: [['a.example.com', 1] as const], [PLAIN]: [['b.example.com', 2] as const] }
     const hrefs = async (zone: Zone) => (await lookUpSrvPeers(options(zone))).map(({ href }) => href)
     expect(await hrefs(both)).toEqual(['https://a.example.com:1', 'http://b.example.com:2'])
     expect(await hrefs({ [SECURE]: both[SECURE] })).toEqual(['https://a.example.com:1'])
   })
 
-  test('a suffix is appended to the names of the services', async () => {
+  test('appends the configured suffix to the SRV service names', async () => {
     const zone = { '_etcd-server-blue._tcp.example.com': [['a.example.com', 2380] as const] }
     expect(await lookUpSrvPeers(options(zone, 'blue'))).toHaveLength(1)
     await expect(lookUpSrvPeers(options(zone))).rejects.toMatchObject({ code: 'MUSTER_DISCOVERY_SRV' })
@@ -63,7 +63,7 @@ describe('the members that SRV records name', () => {
     ['another port', 'http://10.0.0.2:2381'],
     ['another scheme', 'https://10.0.0.2:2380'],
     ['another machine', 'http://10.0.0.3:2380'],
-  ])('%s is not this member', async (_, advertised) => {
+  ])('fails to find the local member when its advertised URL has %s', async (_, advertised) => {
     const zone = { ...HOSTS, '10.0.0.3': ['10.0.0.3'], [PLAIN]: [['b.example.com', 2380] as const] }
     await expect(lookUpSrvCluster(options(zone), 'two', [parseEndpoint(advertised)])).rejects.toMatchObject({
       code: 'MUSTER_DISCOVERY_SRV',
@@ -71,13 +71,13 @@ describe('the members that SRV records name', () => {
     })
   })
 
-  test('a name that cannot be resolved is somebody else, and a name equal to ours is us all the same', async () => {
+  test('an unresolvable host matches the local member only if it equals the advertised host name', async () => {
     const zone = { [PLAIN]: [['x.example.com', 2380] as const, ['y.example.com', 2380] as const] }
     const cluster = await lookUpSrvCluster(options(zone), 'y', [parseEndpoint('http://y.example.com:2380')])
     expect(cluster.map(({ name }) => name)).toEqual(['0', 'y'])
   })
 
-  test('no records, or too many, are an error that names what was asked', async () => {
+  test('fails when there are no SRV records or more than 100', async () => {
     await expect(lookUpSrvPeers(options({}))).rejects.toMatchObject({
       message: expect.stringMatching(
         /^error querying DNS SRV records \(_etcd-server-ssl\._tcp\.example\.com: .*; _etcd-server\._tcp\.example\.com: .*\)$/,
@@ -89,7 +89,7 @@ describe('the members that SRV records name', () => {
 })
 
 describe('--discovery-srv', () => {
-  test('asks a name server, and members see the names of DNS also where this one advertises an address', async () => {
+  test('queries a DNS server, and replaces the advertised IP address with the host name from the SRV record', async () => {
     const dns = await startDns({
       [PLAIN]: [
         { host: 'a.example.com', port: 2380 },

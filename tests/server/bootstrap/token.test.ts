@@ -1,4 +1,4 @@
-/** First members find each other through a token: a registry that is served by muster's own key space. */
+/** Tests how initial members find each other through a discovery token. The registry is served from muster's own key space. */
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -55,8 +55,8 @@ async function refusal(joining: Promise<unknown>): Promise<readonly [string, str
   return [error.code, error.message]
 }
 
-describe('a token with room', () => {
-  test('each of its members learns of all, in the order in which they came, by however many URLs', async () => {
+describe('a discovery token with free slots', () => {
+  test('every member gets the same ordered member list, including all peer URLs', async () => {
     const { http, url } = await host('3')
     const first = joinCluster(optionsFor(url), registrant(1))
     const second = joinCluster(optionsFor(url), registrant(2))
@@ -76,7 +76,7 @@ describe('a token with room', () => {
     expect(listed).toContain('"value":"m1=http://10.0.0.1:2380,m1=http://10.0.0.1:7001"')
   })
 
-  test('is not asked all the time where waiting for changes ends at once', async () => {
+  test('a client pauses between polls when the registry ends watches immediately', async () => {
     const { http } = await host('2')
     const asked: string[] = []
     const hasty = await serve(async (request, response) => {
@@ -97,14 +97,14 @@ describe('a token with room', () => {
     expect(asked.length).toBeLessThan(30)
   })
 
-  test('one that is no member learns of the same, once they are there', async () => {
+  test('an observer that does not join gets the member list once all members have registered', async () => {
     const { url } = await host('1')
     const observed = observeCluster(optionsFor(url))
     await joinCluster(optionsFor(url), registrant(1))
     expect(shown(await observed)).toEqual(['m1=http://10.0.0.1:2380', 'm1=http://10.0.0.1:7001'])
   })
 
-  test('who registered in an earlier life is refused: its votes may count already', async () => {
+  test('rejects a member that registered before, because its earlier votes may already have counted', async () => {
     const { http, url } = await host('2')
     await http.ask('PUT', `${TOKEN}/a1`, 'value=m1=http://10.0.0.1:2380,m1=http://10.0.0.1:7001')
     const [code, message] = await refusal(joinCluster(optionsFor(url), registrant(1)))
@@ -113,8 +113,8 @@ describe('a token with room', () => {
   })
 })
 
-describe('a token of no use', () => {
-  test('is full: who comes too late learns whom it serves', async () => {
+describe('an unusable discovery token', () => {
+  test('joining a full token fails with an error that lists the registered members', async () => {
     const { url } = await host('1')
     await joinCluster(optionsFor(url), registrant(1))
     const error = await joinCluster(optionsFor(url), registrant(2)).catch((reason: unknown) => reason)
@@ -125,7 +125,7 @@ describe('a token of no use', () => {
     expect(shown((error as DiscoveryError).members)).toEqual(['m1=http://10.0.0.1:2380', 'm1=http://10.0.0.1:7001'])
   })
 
-  test('is full also for one that found room, and then was not fast enough', async () => {
+  test('joining fails when another member takes the last slot between the check and the registration', async () => {
     const { http } = await host('1')
     const through = await serve(async (request, response) => {
       const chunks: Buffer[] = []
@@ -144,7 +144,7 @@ describe('a token of no use', () => {
     ['0', /\(discovery: size key is bad\)$/],
     ['101', /\(discovery: size key is bad\)$/],
     [undefined, /^failed to join discovery cluster \(100: Key not found \(\/_etcd\) \[\d+\]\)$/],
-  ])('has the size %s', async (size, sentence) => {
+  ])('joining fails when the size key is %s', async (size, sentence) => {
     const { url } = await host(size)
     const [code, message] = await refusal(joinCluster(optionsFor(url), registrant(1)))
     expect(code).toBe('MUSTER_DISCOVERY_BAD_TOKEN')
@@ -154,20 +154,20 @@ describe('a token of no use', () => {
   test.each([
     ['m1=http://10.0.0.9:2380', /discovery: found duplicate name/],
     ['m9=10.0.0.9:2380', /discovery: invalid URL: URL scheme must be http or https/],
-  ])('has an entry %s of somebody else', async (value, sentence) => {
+  ])('joining fails when another member has registered the invalid entry %s', async (value, sentence) => {
     const { http, url } = await host('2')
     await http.ask('PUT', `${TOKEN}/ff`, `value=${value}`)
     expect((await refusal(joinCluster(optionsFor(url), registrant(1))))[1]).toMatch(sentence)
   })
 
-  test('is no registry at all', async () => {
+  test('joining fails when the URL is not a discovery registry', async () => {
     const url = await serve((_request, response) => response.end('<html>'))
     expect((await refusal(joinCluster(optionsFor(url), registrant(1))))[1]).toMatch(/bad discovery endpoint/)
   })
 })
 
-describe('a registry that cannot be reached', () => {
-  test('is tried again and again, after waits that double', async () => {
+describe('requests to the discovery registry', () => {
+  test('retries an unreachable registry with exponential backoff', async () => {
     const port = await freePort()
     const seen: Seen = { lines: [], waits: [] }
     const options = optionsFor(`http://127.0.0.1:${port}${TOKEN}`, seen)
@@ -184,7 +184,7 @@ describe('a registry that cannot be reached', () => {
     expect(seen.lines[0]).toMatch(/^cannot reach the discovery token .*: trying again in 2 s .*ECONNREFUSED/)
   })
 
-  test('errors of the server count as not reached', async () => {
+  test('retries after a 5xx response', async () => {
     let asked = 0
     const url = await serve((_request, response) => {
       asked += 1
@@ -197,7 +197,7 @@ describe('a registry that cannot be reached', () => {
     expect(seen.waits).toEqual([2000])
   })
 
-  test('an entry that was made although the answer was lost is ours', async () => {
+  test('a member recognizes its own registration after the response was lost', async () => {
     const { http } = await host('1')
     let lost = 0
     const through = await serve(async (request, response) => {
@@ -216,7 +216,7 @@ describe('a registry that cannot be reached', () => {
     expect([lost, shown(members).length]).toEqual([2, 2])
   })
 
-  test('redirects are followed with method and body, and not for ever', async () => {
+  test('follows redirects with the same method and body, up to 10 times', async () => {
     const { url } = await host('1')
     const moved = await serve((request, response) => {
       const to = (request.url ?? '').replace(TOKEN, '')
@@ -229,7 +229,7 @@ describe('a registry that cannot be reached', () => {
     expect((await refusal(joinCluster(optionsFor(loop), registrant(1))))[1]).toMatch(/redirects more than 10 times/)
   })
 
-  test('--discovery-proxy carries the requests', async () => {
+  test('sends requests through --discovery-proxy', async () => {
     const { url } = await host('1')
     const asked: string[] = []
     const proxy = await serve((request, response) => {

@@ -1,4 +1,4 @@
-/** The catalog takes less memory than the keys that it shows, whatever they hold and however they were written. */
+/** Tests that the catalog uses less memory than the keys it is built from, regardless of their contents and how they were written. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
@@ -11,7 +11,7 @@ import { startHttp } from '../../support/http-member.ts'
 import { startChild } from '../../support/scratch.ts'
 import { command } from '../../support/store-rig.ts'
 
-test('its heap stays below the size of the store', { timeout: 120_000 }, async () => {
+test('the catalog uses less heap than the store', { timeout: 120_000 }, async () => {
   const child = startChild(NODE, ['--expose-gc', `${ROOT}/tests/server/catalog/measure-catalog.ts`])
   expect((await child.exited).code).toBe(0)
   const shares = JSON.parse(child.stdout)
@@ -19,7 +19,7 @@ test('its heap stays below the size of the store', { timeout: 120_000 }, async (
   for (const [shape, share] of Object.entries(shares)) expect.soft(share, shape).toBeLessThan(1)
 })
 
-test('tags for which there is no room are read from the records, up to a bound for each service', async () => {
+test('reads tags from the records when they exceed the memory budget, up to a limit per service', async () => {
   const member = new FakeMember()
   const onIncomplete = vi.fn()
   const catalog = new MemberCatalog(member.store, { spareBytes: 1000, onIncomplete })
@@ -55,7 +55,7 @@ test('a service lists 100,000 instances at most', async () => {
   expect([catalog.service('web').size, onIncomplete.mock.calls]).toEqual([100_000, [['catalog']]])
 })
 
-test('the warning names each incomplete view until ten minutes after its last time', () => {
+test('the warning lists each incomplete view for ten minutes after it was last reported', () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const alarms = new Alarms(SILENT)

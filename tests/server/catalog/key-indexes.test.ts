@@ -1,4 +1,7 @@
-/** The index of a key or prefix never leaves a client waiting with old values, and does not move without a reason. */
+/**
+ * Tests the change index of a key or prefix. It must advance on every change, so that no blocked client keeps stale values, and it should
+ * not advance otherwise.
+ */
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { covers } from '../../../src/http/consul/key-range.ts'
@@ -28,7 +31,7 @@ const writes = fc
     ),
   )
 
-test('nothing has changed since the index of a range, whether it was followed, forgotten or never asked for', () => {
+test('the index of a range is never older than its last change, whether the range is tracked or not', () => {
   const steps = fc.array(fc.tuple(writes, fc.boolean()), { minLength: 10, maxLength: 30 })
   fc.assert(
     fc.property(steps, fc.nat(12), (all, upgradeAt) => {
@@ -57,7 +60,7 @@ test('nothing has changed since the index of a range, whether it was followed, f
   )
 })
 
-test('a directory that is removed many times in one turn goes through the ranges below it once', async () => {
+test('removing a directory many times in one event loop pass scans the ranges below it only once', async () => {
   const member = new FakeMember()
   const indexes = new KeyIndexes(member.store)
   const listener = vi.fn()
@@ -72,7 +75,7 @@ test('a directory that is removed many times in one turn goes through the ranges
   expect(indexes.indexOf(prefix('/a/b'))).toBe(member.store.storeIndex)
 })
 
-test('a member that was not asked before tells the same index for a directory, even without the history', () => {
+test('a newly queried directory gets the index of its last change, even after the history was cleared', () => {
   const member = new FakeMember()
   for (const key of ['a', 'db/b']) member.apply(command.set(`/config/shop/${key}`, '1'))
   member.apply(command.remove('/config/shop/db/b'))
@@ -83,7 +86,7 @@ test('a member that was not asked before tells the same index for a directory, e
   expect(new KeyIndexes(member.store).indexOf(prefix('/config/shop/'))).toBe(index)
 })
 
-test('beyond its bound it forgets the oldest ranges, but none that is waited for', () => {
+test('evicts the oldest ranges when over its size limit, but keeps ranges that have listeners', () => {
   const member = new FakeMember()
   const indexes = new KeyIndexes(member.store, 700)
   const [waited, old, ...recent] = ['/a', '/b', '/c', '/d'].map(prefix)
@@ -94,7 +97,7 @@ test('beyond its bound it forgets the oldest ranges, but none that is waited for
   expect([waited, ...recent, old].map((range) => indexes.indexOf(range))).toEqual([0, 0, 0, member.storeIndex])
 })
 
-test('a snapshot wakes listeners, and moves only the indexes of what it changes', async () => {
+test('installing a snapshot notifies listeners, and advances only the indexes of changed ranges', async () => {
   const [member, leader] = [new FakeMember(), new FakeMember()]
   for (const each of [member, leader]) for (const key of ['/same/a', '/gone/a']) each.apply(command.set(key))
   leader.apply(command.remove('/gone', { dir: true, recursive: true }))

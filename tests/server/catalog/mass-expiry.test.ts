@@ -1,4 +1,7 @@
-/** Instances that stop renewing together are reported, and with the option kept for a bounded time. Everything else expires as ever. */
+/**
+ * Tests mass expiry detection. Instances that stop renewing together raise an alarm, and `--hold-mass-expiry` keeps them for a limited
+ * time. All other keys expire normally.
+ */
 
 import { expect, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
@@ -60,7 +63,7 @@ async function fleet(ids, { holdMs = 100_000, everyS = 10, hasRecords = true } =
   return rig
 }
 
-test('without the option it is told before the first TTL runs out, and until the instances are back', async () => {
+test('without --hold-mass-expiry, raises an alarm before the first TTL expires and clears it on recovery', async () => {
   const rig = await fleet(FIVE, { holdMs: 0 })
   rig.renewing = []
   await rig.pass(14)
@@ -84,23 +87,26 @@ test('a member that has just started raises no alarm over renewals that it has n
   expect(rig.alarm()).toMatch(/missed a renewal/)
 })
 
-test.each([true, false])('they are held once, whoever leads, and then expire (records: %s)', async (hasRecords) => {
-  const rig = await fleet(FIVE, { hasRecords })
-  rig.renewing = []
-  rig.set('/services/web/setting', 'no address')
-  await rig.pass(60)
-  expect([rig.listed(), rig.marked(), rig.watch.totals.unconfirmed]).toEqual([FIVE, FIVE, 5])
-  rig.watch = rig.newWatch()
-  await rig.pass(60)
-  expect(rig.listed()).toEqual(FIVE)
-  await rig.pass(11)
-  expect([rig.listed(), rig.marked()]).toEqual([[], []])
-  expect(rig.alarm()).toMatch(/expired/)
-  await rig.pass(901)
-  expect(rig.alarm()).toBeUndefined()
-})
+test.each([true, false])(
+  'instances that all stop renewing are held once, even across a leader change, then expire (records: %s)',
+  async (hasRecords) => {
+    const rig = await fleet(FIVE, { hasRecords })
+    rig.renewing = []
+    rig.set('/services/web/setting', 'no address')
+    await rig.pass(60)
+    expect([rig.listed(), rig.marked(), rig.watch.totals.unconfirmed]).toEqual([FIVE, FIVE, 5])
+    rig.watch = rig.newWatch()
+    await rig.pass(60)
+    expect(rig.listed()).toEqual(FIVE)
+    await rig.pass(11)
+    expect([rig.listed(), rig.marked()]).toEqual([[], []])
+    expect(rig.alarm()).toMatch(/expired/)
+    await rig.pass(901)
+    expect(rig.alarm()).toBeUndefined()
+  },
+)
 
-test('a renewal ends the hold, and brings the usual TTL back', async () => {
+test('a renewal ends the hold and restores the normal TTL', async () => {
   const rig = await fleet(FIVE)
   rig.renewing = []
   await rig.pass(40)
@@ -112,7 +118,7 @@ test('a renewal ends the hold, and brings the usual TTL back', async () => {
   expect(rig.listed()).toEqual(FIVE.slice(1))
 })
 
-test('a hold loses to a renewal that overtakes it', async () => {
+test('a hold is not applied to an instance that renews just before the hold is written', async () => {
   const rig = await fleet(FIVE)
   const { write } = rig.replica
   rig.replica.write = (command, done) => {
@@ -130,14 +136,14 @@ test.each([
   ['the only one', ['a'], 1],
   ['three of six', [...FIVE, 'f'], 3],
   ['all who queue for a lock', ['1', '2', '3'].map((place) => place.padStart(20, '0')), 3],
-])('%s expire on time, without an alarm', async (_, ids, dead) => {
+])('expires on time and raises no alarm when renewals stop for %s', async (_, ids, dead) => {
   const rig = await fleet(ids)
   rig.renewing = ids.slice(dead)
   await rig.pass(30)
   expect([rig.listed(), rig.alarm()]).toEqual([ids.slice(dead), undefined])
 })
 
-test('deregistering is no expiry, and renewing late in the TTL is no lapse', async () => {
+test('neither deregistering nor renewing late in the TTL triggers a hold or an alarm', async () => {
   const rig = await fleet(FIVE, { everyS: 24, hasRecords: false })
   rig.replica.write = () => expect.unreachable('nothing is held')
   await rig.pass(60)
@@ -147,7 +153,7 @@ test('deregistering is no expiry, and renewing late in the TTL is no lapse', asy
   expect(rig.alarm()).toBeUndefined()
 })
 
-test('the alarm names no service that guests may not read', async () => {
+test('the alarm omits the names of services that guests may not read', async () => {
   const rig = await fleet(FIVE)
   rig.apply({ kind: 'auth', prevAuthIndex: 0, puts: [{ key: 'enabled', value: 'true' }] })
   rig.renewing = []
@@ -155,7 +161,7 @@ test('the alarm names no service that guests may not read', async () => {
   expect(rig.alarm()).toMatch(/^in 1 service named in the log, /)
 })
 
-test('while a service has a confirmed instance, its dead expire on time and are reported', async () => {
+test('while one instance keeps renewing, the dead instances expire on time and raise an alarm', async () => {
   const rig = await fleet(FIVE)
   rig.replica.write = () => expect.unreachable('nothing is held')
   rig.renewing = ['e']
@@ -163,7 +169,7 @@ test('while a service has a confirmed instance, its dead expire on time and are 
   expect([rig.listed(), rig.alarm()]).toEqual([['e'], expect.stringMatching(/expired/)])
 })
 
-test('a permanent instance is a confirmed one', async () => {
+test('expiring instances are not held when the service has an instance without a TTL', async () => {
   const rig = await fleet(FIVE)
   rig.apply({ kind: 'set', path: '/services/web/fixed', value: 'h:80', dir: false, refresh: false })
   rig.renewing = []
@@ -171,7 +177,7 @@ test('a permanent instance is a confirmed one', async () => {
   expect(rig.listed()).toEqual(['fixed'])
 })
 
-test('when the first is back, the others have 15 s to follow', async () => {
+test('after the first held instance renews, the others expire unless they renew within 15 s', async () => {
   const rig = await fleet(FIVE)
   rig.renewing = []
   await rig.pass(49)
@@ -184,7 +190,7 @@ test('when the first is back, the others have 15 s to follow', async () => {
   expect(rig.store.tree.find('/services/web/_meta/c')).toBeUndefined()
 })
 
-test('one renewal that slips through an outage releases nobody, and those who are held are no evidence for another hold', async () => {
+test('a single renewal during an outage does not release the held instances, and its instance is not held', async () => {
   const rig = await fleet(FIVE)
   rig.renewing = []
   await rig.pass(40)
@@ -196,7 +202,7 @@ test('one renewal that slips through an outage releases nobody, and those who ar
 test.each([
   ['a renewal', (rig, id) => rig.renew(id)],
   ['a restarted agent', (rig, id) => rig.set(`/services/web/${id}`, 'h:80')],
-])('an instance is held again after %s slips through the outage', async (_, slipThrough) => {
+])('an instance is held again after %s gets through during the outage', async (_, slipThrough) => {
   const rig = await fleet(FIVE, { holdMs: 900_000 })
   rig.renewing = []
   for (const id of FIVE) {
@@ -207,7 +213,7 @@ test.each([
   expect([rig.listed(), rig.marked()]).toEqual([FIVE, FIVE])
 })
 
-test('an instance that was held in an earlier outage expires on time when it is the only one', async () => {
+test('an instance held in an earlier outage expires on time if it is the only one left in its service', async () => {
   const rig = await fleet(FIVE)
   rig.renewing = []
   await rig.pass(40)
@@ -219,7 +225,7 @@ test('an instance that was held in an earlier outage expires on time when it is 
   expect(rig.listed()).toEqual([])
 })
 
-test('both instances of a service are held in a healthy fleet, and a single one only when the fleet is silent', async () => {
+test('a two-instance service is always held, and a single instance only when the whole fleet stops renewing', async () => {
   const rig = await fleet(['a', 'b'])
   const names = Array.from({ length: 8 }, (_, at) => `app${at}`)
   const listed = () => names.filter((name) => rig.store.tree.find(`/services/${name}/1`))
@@ -233,7 +239,7 @@ test('both instances of a service are held in a healthy fleet, and a single one 
   expect([listed(), rig.watch.totals.services]).toEqual([names.slice(1), 8])
 })
 
-test('without the option, the silence of many small services is reported', async () => {
+test('without --hold-mass-expiry, raises an alarm when many single-instance services expire together', async () => {
   const rig = await fleet(['a'], { holdMs: 0 })
   rig.singles = ['x', 'y', 'z']
   await rig.pass(30)
@@ -242,7 +248,7 @@ test('without the option, the silence of many small services is reported', async
   expect(rig.alarm()).toMatch(/^in "x", "y", "z", most instances expired/)
 })
 
-test('what a backup brought is not held', async () => {
+test('instances restored from a backup are not held', async () => {
   const rig = await fleet(FIVE)
   const members = [{ name: 'm', peerUrls: ['http://m:2380'] }]
   restoredState(
@@ -258,7 +264,7 @@ test.each([
   ['with a condition', 'compareAndSwap', false],
   ['without one', 'set', false],
   ['for longer than the history of a restarted member', 'compareAndSwap', true],
-])('locks that were renewed %s expire on time', async (_, kind, restarts) => {
+])('locks expire on time and are not held when they were renewed %s', async (_, kind, restarts) => {
   const rig = await fleet([])
   const ttl = { ms: 30_000, expirationMs: Date.now() }
   for (const each of ['create', kind, kind]) {
@@ -282,7 +288,7 @@ test.each([
   expect([rig.listed(), rig.alarm()]).toEqual([[], undefined])
 })
 
-test('while all renew, no instance is looked at, and those that then deregister raise no alarm', async () => {
+test('skips per-instance checks while all instances renew, and raises no alarm when they deregister', async () => {
   const rig = await fleet(FIVE)
   using noted = vi.spyOn(Lease.prototype, 'note')
   await rig.pass(95)
@@ -294,7 +300,7 @@ test('while all renew, no instance is looked at, and those that then deregister 
   expect([noted.mock.calls.length, rig.alarm()]).toEqual([1, undefined])
 })
 
-test('a large fleet is looked at more seldom, but in time to hold a service with a short TTL', async () => {
+test('scans a large fleet less often, but often enough to hold a service with a short TTL', async () => {
   const rig = await fleet([])
   const register = (name, count, ttl) => {
     const set = (path, value) =>
@@ -318,7 +324,7 @@ test('a large fleet is looked at more seldom, but in time to hold a service with
   expect(await restMs()).toBe(375)
 })
 
-test('a service with more instances than may be watched is left out, with a warning', async () => {
+test('skips a service with more instances than the tracking limit, and reports it as incomplete', async () => {
   const rig = await fleet(FIVE)
   const onIncomplete = vi.fn()
   const freshness = { ageMs: 0, wasConfirmed: true }
@@ -335,7 +341,7 @@ test('a service with more instances than may be watched is left out, with a warn
   expect([rig.alarm(), onIncomplete.mock.calls.length]).toEqual([undefined, 20])
 })
 
-test('long records are read in several looks, and nothing is judged before the last', async () => {
+test('reads long records over several scans, and counts overdue instances only after the last scan', async () => {
   const rig = await fleet(FIVE, { holdMs: 0 })
   const text = 'x'.repeat(60_000)
   const value = renderRecord(makeInstance({ name: 'big', id: '1', host: 'h', port: 80, ttl: 30, since: '2026', text }))

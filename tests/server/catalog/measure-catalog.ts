@@ -1,4 +1,6 @@
-/** Prints the heap of a catalog as a share of its store's size, for each of the worst ways to register. Run it with `--expose-gc`. */
+/**
+ * Prints the heap size of a catalog as a fraction of its store's size, for each worst-case registration pattern. Run it with `--expose-gc`.
+ */
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 

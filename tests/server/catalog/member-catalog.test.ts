@@ -1,4 +1,7 @@
-/** A member's catalog is what the keys say, and its indexes never leave a client waiting with an old answer. */
+/**
+ * Tests that a member's service catalog matches the keys, and that its indexes advance on every change, so that no blocked client keeps a
+ * stale result.
+ */
 
 import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'
@@ -55,7 +58,7 @@ function catalogOf(member: FakeMember): MemberCatalog {
   return catalog
 }
 
-test('whenever it is built or asked, it shows the keys, and nothing has changed since the index that it tells', async () => {
+test('after any sequence of writes, the catalog matches the keys and its indexes cover the last change', async () => {
   const steps = fc.array(fc.record({ command: commands, next: fc.constantFrom('on', 'on', 'ask', 'drop') }), {
     minLength: 10,
     maxLength: 60,
@@ -97,7 +100,7 @@ test('whenever it is built or asked, it shows the keys, and nothing has changed 
   )
 })
 
-test('heartbeats and other services do not move an index, and a catalog that is built later tells the same', async () => {
+test("renewals and other services do not advance a service's index, and a rebuilt catalog has the same index", async () => {
   const member = new FakeMember()
   const early = catalogOf(member)
   await early.sync()
@@ -116,7 +119,7 @@ test('heartbeats and other services do not move an index, and a catalog that is 
   expect([late.indexOf('a'), late.index]).toEqual([index, member.storeIndex])
 })
 
-test('an instance that recovers is never missing, and changes once', async () => {
+test('a recovering instance stays listed and triggers a single change notification', async () => {
   const member = new FakeMember()
   const catalog = catalogOf(member)
   const seen: unknown[] = []
@@ -132,7 +135,7 @@ test('an instance that recovers is never missing, and changes once', async () =>
   expect(seen).toEqual([['critical'], ['passing']])
 })
 
-test('a snapshot replaces it, and its listeners hear that', async () => {
+test('installing a snapshot rebuilds the catalog and notifies its listeners', async () => {
   const [member, other] = [new FakeMember(), new FakeMember()]
   member.apply(set('/services/old/1', 'h:1'))
   for (const id of IDS) other.apply(set(`/services/new/${id}`, 'h:1'))
@@ -147,7 +150,7 @@ test('a snapshot replaces it, and its listeners hear that', async () => {
   expect(catalog.indexOf('new')).toBe(other.storeIndex)
 })
 
-test('neither the delete of many services nor their list goes through the tree for each', async () => {
+test('listing or deleting many services does not do a tree lookup per service', async () => {
   const member = new FakeMember()
   for (let n = 0; n < 20; n += 1) member.apply(set(`/services/top/s${n}/a/a/1`, 'h:1'))
   const catalog = catalogOf(member)
@@ -162,7 +165,7 @@ test('neither the delete of many services nor their list goes through the tree f
   expect([...catalog.services()]).toEqual([])
 })
 
-test('the store has no observer until somebody asks, and none once nobody does', async () => {
+test('the catalog observes the store only after first use, and stops after it has been idle', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   onTestFinished(() => void vi.useRealTimers())
   const member = new FakeMember()
@@ -177,7 +180,7 @@ test('the store has no observer until somebody asks, and none once nobody does',
   expect(member.store.observers.size).toBe(0)
 })
 
-test('DNS sees what guests may read, from the moment at which that changes', async () => {
+test('DNS sees only the services that guests may read, and follows permission changes immediately', async () => {
   const member = new FakeMember()
   for (const name of ['a', 'b']) member.apply(set(`/services/${name}/1`, 'h:1'))
   member.apply(set('/services/a/_meta/1', record('passing')))

@@ -1,4 +1,7 @@
-/** A member's DNS reads its tree directly: it answers as `muster dns` does, and reads only so much for one question. */
+/**
+ * Tests the DNS server inside a member, which reads the key tree directly. It gives the same answers as `muster dns`, and limits how much
+ * it reads for one query.
+ */
 import { setImmediate as nextPass } from 'node:timers/promises'
 import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -46,7 +49,7 @@ function serveMember({ store }, onIncomplete = () => {}) {
 
 const host = (n, more = {}) => JSON.stringify({ host: `10.0.${n >> 8}.${n & 255}`, port: 80, ...more })
 
-test('any records of SkyDNS get the answers that muster dns gives', async () => {
+test('a member and `muster dns` give the same answers for arbitrary SkyDNS records', async () => {
   const path = (...parts) => fc.array(fc.constantFrom(...parts), { minLength: 1, maxLength: 3 })
   const keys = fc.array(path('a', 'b', '_t'), { maxLength: 8 })
   const names = fc.array(path('a', 'b', '_t', '*'), { minLength: 15, maxLength: 15 })
@@ -63,7 +66,7 @@ test('any records of SkyDNS get the answers that muster dns gives', async () => 
   await fc.assert(property, { numRuns: cases(50) })
 })
 
-test('records of SkyDNS follow writes, and what guests may read', async () => {
+test("answers for SkyDNS records reflect writes and the guest's read permissions", async () => {
   const member = new FakeMember()
   const ask = await serveMember(member)
   for (const n of [1, 2]) {
@@ -79,7 +82,7 @@ test('records of SkyDNS follow writes, and what guests may read', async () => {
 })
 
 test.for(['/services/big', '/skydns/sky/big'])(
-  'of too much in %s a part is answered, and no name is denied',
+  'returns a partial answer, and never a false NXDOMAIN, when %s exceeds the read budget',
   async (directory) => {
     const member = new FakeMember()
     const text = 'x'.repeat(60_000)
@@ -99,7 +102,7 @@ test.for(['/services/big', '/skydns/sky/big'])(
   },
 )
 
-test('after a large read, other questions wait for a pause, and too many are not answered', async () => {
+test('after a large read, later queries are throttled, and rejected once the queue is full', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   const turns = new ReadThrottle(() => {})
@@ -121,7 +124,7 @@ test('after a large read, other questions wait for a pause, and too many are not
   expect(await answers.at(-2)).toBe(1001)
 })
 
-test('a record of many short tags costs more than its length', () => {
+test('a record with many short tags uses more read budget than its length suggests', () => {
   const costOf = (fields) => {
     const budget = new ReadBudget()
     budget.take(host(1, fields))

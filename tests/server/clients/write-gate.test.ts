@@ -1,4 +1,4 @@
-/** A burst of writes waits for its turn, and is refused only when the store is full. */
+/** Tests that a burst of writes is queued, and is refused only when the store is full. */
 import { expect, test } from 'vitest'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { type ReplicaWriteResult, requestFailure } from '../../../src/replica/requests/waiters.ts'
@@ -54,7 +54,7 @@ function gated(heldBytesMax = 8192 * KIB) {
   return { rig, world, waiting, answers, write, burst, answerAll }
 }
 
-test('a burst goes on a few writes at a time, and fills the store to within one write of its limit', () => {
+test('admits a burst a few writes at a time, and fills the store to within one write of its limit', () => {
   const { rig, waiting, answers, burst, answerAll } = gated()
   burst(1000)
   expect([waiting.length, answers]).toEqual([16, {}])
@@ -63,7 +63,7 @@ test('a burst goes on a few writes at a time, and fills the store to within one 
   expect(rig.store.tree.bytes - 1024 * KIB).toBeLessThan(5 * KIB)
 })
 
-test('users count as growth: a full store takes 4 MiB more of them, and every revocation', () => {
+test('a full store accepts up to 4 MiB more of user records, and always accepts a revocation', () => {
   const { rig, answers, write, burst, answerAll } = gated()
   const put = (key, value) => {
     write({ kind: 'auth', prevAuthIndex: rig.store.auth.index, puts: [{ key, value }] })
@@ -76,14 +76,14 @@ test('users count as growth: a full store takes 4 MiB more of them, and every re
   expect(answers).toEqual({ applied: 242 + 16 + 1, MUSTER_NO_MEMORY: 4 })
 })
 
-test('a delete does not wait behind the line', () => {
+test('a delete bypasses the write queue', () => {
   const { waiting, write, burst } = gated()
   burst(100)
   write(command.remove('/old'))
   expect(waiting.at(-1)?.[0].kind).toBe('delete')
 })
 
-test('a full line refuses as overload, and has room again once it has moved', () => {
+test('a full queue rejects writes as overloaded, and accepts writes again once it drains', () => {
   const { answers, burst, answerAll } = gated(42 * KIB)
   burst(30)
   answerAll()
@@ -93,7 +93,7 @@ test('a full line refuses as overload, and has room again once it has moved', ()
   expect(answers).toEqual({ applied: 72, MUSTER_OVERLOADED: 4 })
 })
 
-test('writes that waited too long are not proposed any more', () => {
+test('writes that time out in the queue are not proposed', () => {
   const { world, answers, burst, answerAll } = gated()
   burst(100)
   world.nowMs = 7000
@@ -101,7 +101,7 @@ test('writes that waited too long are not proposed any more', () => {
   expect(answers).toEqual({ MUSTER_TIMEOUT: 16, MUSTER_NO_LEADER: 84 })
 })
 
-test('a member that stops answers the longest line', () => {
+test('a stopping member fails all 20,000 queued writes with MUSTER_STOPPED', () => {
   const { world, answers, burst, answerAll } = gated()
   burst(20_000, '')
   world.isStopped = true
@@ -109,28 +109,31 @@ test('a member that stops answers the longest line', () => {
   expect(answers).toEqual({ MUSTER_STOPPED: 20_000 })
 })
 
-test.each(['memory', 'disk'])('a store without %s takes registrations, up to a reserve', (lacking) => {
-  const rig = new StoreRig()
-  const write = (asked, done, hasRoom) => done(hasRoom ? rig.apply(asked) : requestFailure('MUSTER_NO_SPACE'))
-  const memory = { reserve: () => (lacking === 'memory' ? 'refused' : 'reserved'), release() {} }
-  const gate = new WriteGate({ replica: { store: rig.store, write }, memory, vitals: ROOMY })
-  const takes = (path, value, ttl) => {
-    gate.write({ ...command.set(path, value), ttl }, () => {})
-    return rig.store.tree.find(path) !== undefined
-  }
-  const ttl = { ms: 30_000, expirationMs: Date.now() }
-  expect([takes('/a', 'text', ttl), takes('/b', 'h:80'), takes('/services/web/a', 'h:80', ttl)]).toEqual([
-    false,
-    false,
-    true,
-  ])
-  const takesAll = (...values) => {
-    const changes = values.map((value, at) => ({ ...command.set(`/services/db/${at}`, value), ttl }))
-    gate.write({ kind: 'transaction', conditions: [], changes, note: '' }, () => {})
-    return rig.store.tree.find('/services/db') !== undefined
-  }
-  expect([takesAll('h:80', 'text'), takesAll('h:80', 'h:81')]).toEqual([false, true])
-  const record = JSON.stringify({ host: 'h', port: 80, text: VALUE })
-  for (let at = 0; at < 600; at++) takes(`/skydns/${at}`, record, ttl)
-  expect(rig.store.tree.bytes / KIB / KIB).toBeCloseTo(2, 1)
-})
+test.each(['memory', 'disk'])(
+  'a store that is out of %s still accepts service registrations, up to a reserve',
+  (lacking) => {
+    const rig = new StoreRig()
+    const write = (asked, done, hasRoom) => done(hasRoom ? rig.apply(asked) : requestFailure('MUSTER_NO_SPACE'))
+    const memory = { reserve: () => (lacking === 'memory' ? 'refused' : 'reserved'), release() {} }
+    const gate = new WriteGate({ replica: { store: rig.store, write }, memory, vitals: ROOMY })
+    const takes = (path, value, ttl) => {
+      gate.write({ ...command.set(path, value), ttl }, () => {})
+      return rig.store.tree.find(path) !== undefined
+    }
+    const ttl = { ms: 30_000, expirationMs: Date.now() }
+    expect([takes('/a', 'text', ttl), takes('/b', 'h:80'), takes('/services/web/a', 'h:80', ttl)]).toEqual([
+      false,
+      false,
+      true,
+    ])
+    const takesAll = (...values) => {
+      const changes = values.map((value, at) => ({ ...command.set(`/services/db/${at}`, value), ttl }))
+      gate.write({ kind: 'transaction', conditions: [], changes, note: '' }, () => {})
+      return rig.store.tree.find('/services/db') !== undefined
+    }
+    expect([takesAll('h:80', 'text'), takesAll('h:80', 'h:81')]).toEqual([false, true])
+    const record = JSON.stringify({ host: 'h', port: 80, text: VALUE })
+    for (let at = 0; at < 600; at++) takes(`/skydns/${at}`, record, ttl)
+    expect(rig.store.tree.bytes / KIB / KIB).toBeCloseTo(2, 1)
+  },
+)

@@ -1,4 +1,7 @@
-/** One member asks all others how they are: one round at a time, and something is told of each whatever happens. */
+/**
+ * Tests how one member collects the status of all others. It runs one query round at a time, and reports every member even if that member
+ * does not respond.
+ */
 import { expect, onTestFinished, test } from 'vitest'
 import type { PeerReport } from '../../../src/peer/report.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
@@ -47,7 +50,7 @@ function viewOf(
 
 const port = { report: async () => REPORT, handOver: async () => c }
 
-test('each member is told of, with how far it is behind the leader', async () => {
+test('reports every member with its lag behind the leader', async () => {
   const { url } = await reportingMember('b', port)
   const mute = await new TestMember({ id: 'c' }).listen()
   onTestFinished(() => mute.close())
@@ -60,7 +63,7 @@ test('each member is told of, with how far it is behind the leader', async () =>
   ])
 })
 
-test('of a member that answers no more the last is told that it said, without figures', async () => {
+test('reports the last known status of an unresponsive member, without metrics', async () => {
   const { url, close } = await reportingMember('b', port)
   const view = viewOf({ b: url })
   await view.getReport(0)
@@ -72,7 +75,7 @@ test('of a member that answers no more the last is told that it said, without fi
   expect(members[0]).toMatchObject({ answers: 'now', behind: null })
 })
 
-test('a recent round is not reused once a peer connection has closed', async () => {
+test('a cached query round is not reused after a peer connection has closed', async () => {
   const { url, close } = await reportingMember('b', port)
   const connection: { id: MemberId; connectedSinceMs?: number } = { id: b, connectedSinceMs: 1 }
   const view = viewOf({ b: url }, undefined, [connection])
@@ -82,20 +85,20 @@ test('a recent round is not reused once a peer connection has closed', async () 
   expect(((await view.getReport(0)) as Told).members[1]).toMatchObject({ answers: 'silent' })
 })
 
-test('a new leader does not know how far behind a silent member is', async () => {
+test('reports unknown lag for a member that has not replied to the new leader', async () => {
   const followers = REPORT.followers.slice(0, 1).flatMap((like) => [a, c].map((id) => ({ ...like, id, matchIndex: 0 })))
   const { url } = await reportingMember('b', { ...port, report: async () => ({ ...REPORT, followers }) })
   const { members } = (await viewOf({ b: url, c: await serverThat(() => {}) }).getReport(0)) as Told
   expect(members.map(({ behind }) => behind)).toEqual([REPORT.lastIndex, 0, null])
 })
 
-test('a member that never answers holds up nobody for longer than was said', async () => {
+test('reports a member that never responds as silent after the timeout', async () => {
   const url = await serverThat(() => {})
   const { members } = (await viewOf({ b: url }).getReport(0)) as Told
   expect(members.map(({ answers }) => answers)).toEqual(['now', 'silent'])
 })
 
-test('there is one round at a time, which all who wait share, and who wants more waits for the next', async () => {
+test('concurrent callers share one query round, and callers that need more history wait for the next', async () => {
   const own = { rounds: 0, leads: false }
   let open = 0
   let most = 0
@@ -119,7 +122,7 @@ test('there is one round at a time, which all who wait share, and who wants more
   expect(new Set(more.slice(0, 3)).size).toBe(1)
 })
 
-test('a hand-over is asked of the leader, and says what came of it', async () => {
+test('forwards a leadership transfer to the leader and returns the result', async () => {
   const { url } = await reportingMember('b', port)
   const view = viewOf({ b: url })
   expect(await view.handOver('b')).toEqual({ ok: true, leader: 'c' })

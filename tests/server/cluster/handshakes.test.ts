@@ -1,11 +1,11 @@
-/** What a member learns from the handshake of another. */
+/** Tests the information that a member takes from the handshake of another member. */
 import { expect, test } from 'vitest'
 import { checkHandshakeRequest, handshakeRequestHeaders } from '../../../src/peer/handshake.ts'
 import { Handshakes } from '../../../src/server/cluster/handshakes.ts'
 import { buildConfig } from '../../../src/server/config/build.ts'
 import { makeReplica } from '../../replica/builders.ts'
 
-test('a member that was away while another moved looks for it at its new address', () => {
+test("a member that missed a peer URL change learns the new URL from the peer's handshake", () => {
   const { replica } = makeReplica(['a', 'b'])
   const [[other, listed]] = replica.members.remotes()
   const { identity, greeted } = new Handshakes(

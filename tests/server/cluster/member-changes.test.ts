@@ -1,4 +1,7 @@
-/** Which changes of the members are refused before they are asked for (`--strict-reconfig-check`), and what is told of the others. */
+/**
+ * Tests which membership changes are refused before they are proposed (`--strict-reconfig-check`), and the results returned for proposed
+ * changes.
+ */
 import { describe, expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
 import type { MemberChangeResult } from '../../../src/replica/membership/member-changes.ts'
@@ -70,8 +73,8 @@ const FAILED = { ok: false, reason: 'failed', why: expect.stringMatching(/^\S.*:
 const LONG_AGO = 0
 const JUST_NOW = NOW_MS - 100
 
-describe('adding', () => {
-  test('is asked for with an id made of URLs and time, and tells the new member', () => {
+describe('adding a member', () => {
+  test('proposes the change with a generated member id, and returns the new member', () => {
     const { changes, asked, heard, hear } = makeChanges({ others: { b2: LONG_AGO, c3: LONG_AGO } })
     changes.add(URLS, hear, ALLOW)
     expect(asked).toMatchObject([{ kind: 'add', peerUrls: URLS }])
@@ -104,7 +107,7 @@ describe('adding', () => {
       { others: { b2: undefined }, unstarted: ['b2'] },
       'the member at http://b2:1 (b2) was added and has not started: start it, or remove it',
     ],
-  ])('is refused while %s, and the answer and the log say what to wait for', (_, setup, sentence) => {
+  ])('is refused while %s, and the response and the log give the reason', (_, setup, sentence) => {
     const strict = makeChanges(setup)
     strict.changes.add(URLS, strict.hear, ALLOW)
     expect(strict.asked).toEqual([])
@@ -117,14 +120,14 @@ describe('adding', () => {
     expect(lax.asked).toHaveLength(1)
   })
 
-  test('a second member to the first is always possible', () => {
+  test('is always allowed in a single-member cluster', () => {
     const { changes, asked, hear } = makeChanges({ others: {} })
     changes.add(URLS, hear, ALLOW)
     expect(asked).toHaveLength(1)
   })
 })
 
-describe('removing', () => {
+describe('removing a member', () => {
   test.each([
     ['one that is well', { others: { b2: LONG_AGO, c3: LONG_AGO } }, 'b2', true],
     ['itself', { others: { b2: LONG_AGO, c3: LONG_AGO } }, 'a1', true],
@@ -140,7 +143,7 @@ describe('removing', () => {
     ['one of two while the other has no vote yet', { others: { b2: LONG_AGO }, learners: ['b2'] }, 'a1', false],
     ['the only one', { others: {} }, 'a1', false],
     ['one that is not there: for the log to say', { others: {} }, 'dd', true],
-  ] as const)('%s', (_, setup, id, isAsked) => {
+  ] as const)('is allowed only if a quorum remains, when the target is %s', (_, setup, id, isAsked) => {
     const { changes, asked, heard, hear } = makeChanges(setup)
     changes.remove(id, hear, ALLOW)
     expect(asked).toHaveLength(isAsked ? 1 : 0)
@@ -159,7 +162,7 @@ test.each([
   ],
   [{ ok: false, refusal: 'lastVoter' }, FAILED],
   [requestFailure('MUSTER_TIMEOUT'), FAILED],
-] as const)('what ends as %j is told as %j', (answer, told) => {
+] as const)('the proposal result %j is returned to the caller as %j', (answer, told) => {
   const { changes, heard, hear } = makeChanges({ others: {}, answer })
   changes.update('a1', URLS, hear, ALLOW)
   expect(heard).toEqual([told])
@@ -168,7 +171,7 @@ test.each([
 test.for([
   ['denied', { ok: false, reason: 'denied' }],
   [requestFailure('MUSTER_TIMEOUT'), FAILED],
-] as const)('nothing is proposed if authorization ends in %j', ([refusal, told]) => {
+] as const)('nothing is proposed when authorization fails with %j', ([refusal, told]) => {
   const { changes, asked, heard, hear } = makeChanges({ others: {} })
   changes.update('a1', URLS, hear, (done) => done(refusal))
   expect([asked, heard]).toEqual([[], [told]])

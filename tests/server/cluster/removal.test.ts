@@ -1,4 +1,4 @@
-/** How a member that was removed ends: not before the others can do without its vote, and not without a word. */
+/** Tests how a removed member shuts down. It waits until the other members no longer need its vote, and it logs the reason. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
 import { Removal } from '../../../src/server/cluster/removal.ts'
@@ -35,7 +35,7 @@ function makeLeaving(isServing: boolean) {
   return { leaving, state, warned, ends, letClientsGo: () => letClientsGo() }
 }
 
-test('one that serves sends its clients away at once, and ends as asked when it was let go and they are gone', async () => {
+test('a removed member closes client connections at once, and exits cleanly once its vote is not needed', async () => {
   const { leaving, state, warned, ends, letClientsGo } = makeLeaving(true)
   leaving.onRemoved()
   expect(state.closed).toBe(1)
@@ -49,7 +49,7 @@ test('one that serves sends its clients away at once, and ends as asked when it 
   expect(vi.getTimerCount()).toBe(0)
 })
 
-test('clients that are answered yet are waited for', async () => {
+test('a removed member waits for in-flight client requests before it exits', async () => {
   const { leaving, state, ends, letClientsGo } = makeLeaving(true)
   leaving.onRemoved()
   state.isServed = false
@@ -60,7 +60,7 @@ test('clients that are answered yet are waited for', async () => {
   expect(ends).toEqual([undefined])
 })
 
-test('as long as its vote may be needed it stays, and says so every few seconds', async () => {
+test('a removed member keeps running while its vote may be needed, and logs that every few seconds', async () => {
   const { leaving, warned, ends, letClientsGo } = makeLeaving(true)
   leaving.onRemoved()
   letClientsGo()
@@ -72,7 +72,7 @@ test('as long as its vote may be needed it stays, and says so every few seconds'
   expect(told).toHaveLength(12)
 })
 
-test('one that is turned away goes at once: whoever does that needs it no more', async () => {
+test('a removed member exits immediately once a peer rejects it as removed', async () => {
   const { leaving, ends, letClientsGo } = makeLeaving(true)
   leaving.onRemoved()
   leaving.onRejectedByPeer(OTHER)
@@ -81,7 +81,7 @@ test('one that is turned away goes at once: whoever does that needs it no more',
   expect(ends).toEqual([undefined])
 })
 
-test('one that was started after its removal ends with an error, and says who told it', async () => {
+test('a member started after its removal exits with an error that names the peer that rejected it', async () => {
   for (const [tell, sentence] of [
     [(leaving: Removal) => leaving.onRemoved(), /^this member was removed from the cluster: to use it again, add it/],
     [
@@ -98,7 +98,7 @@ test('one that was started after its removal ends with an error, and says who to
   }
 })
 
-test('a stop for another reason ends the waiting, and nothing begins after it', async () => {
+test('cancel() stops a pending removal shutdown and prevents a later one', async () => {
   const { leaving, state, ends, letClientsGo } = makeLeaving(true)
   leaving.onRemoved()
   leaving.cancel()

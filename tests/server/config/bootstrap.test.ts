@@ -1,4 +1,7 @@
-/** On a first start, name, advertised peer URLs and initial cluster agree or the member says how they do not. */
+/**
+ * Tests the first-start check that the name, the advertised peer URLs and the initial cluster are consistent, and the error for each
+ * mismatch.
+ */
 import { expect, test } from 'vitest'
 import { BootstrapError, checkBootstrap } from '../../../src/server/config/bootstrap.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
@@ -18,29 +21,29 @@ function problem(...argv: string[]): readonly [string, string] | undefined {
 
 const ADVERTISED = '--initial-advertise-peer-urls=http://10.0.0.1:2380'
 
-test('defaults agree, also under another name', () => {
+test('accepts the defaults, with or without a custom --name', () => {
   expect(problem()).toBeUndefined()
   expect(problem('--name=n1')).toBeUndefined()
 })
 
-test('a list that names this member with its URLs agrees', () => {
+test('accepts an initial cluster that lists this member with its advertised URLs', () => {
   expect(
     problem('--name=a', ADVERTISED, '--initial-cluster=b=http://10.0.0.2:2380,a=http://10.0.0.1:2380'),
   ).toBeUndefined()
 })
 
-test('localhost and 127.0.0.1 are the same', () => {
+test('treats localhost and 127.0.0.1 as the same host', () => {
   expect(problem('--initial-cluster=default=http://127.0.0.1:2380')).toBeUndefined()
 })
 
-test('a name that is not in the list is refused', () => {
+test('rejects a name that is missing from --initial-cluster', () => {
   expect(problem('--name=q', ADVERTISED, '--initial-cluster=a=http://10.0.0.1:2380')).toEqual([
     'MUSTER_NAME_NOT_IN_CLUSTER',
     'couldn\'t find local name "q" in the initial cluster configuration',
   ])
 })
 
-test('a URL of this member that is listed and not advertised is refused, and the other way round', () => {
+test('rejects a peer URL that is in only one of --initial-cluster and --initial-advertise-peer-urls', () => {
   expect(problem('--name=a', ADVERTISED, '--initial-cluster=a=http://10.0.0.9:2380')).toEqual([
     'MUSTER_PEER_URLS_MISMATCH',
     '--initial-cluster has a=http://10.0.0.9:2380 but missing from --initial-advertise-peer-urls=http://10.0.0.1:2380',
@@ -53,14 +56,14 @@ test('a URL of this member that is listed and not advertised is refused, and the
   )
 })
 
-test('a URL that stands for two members is refused', () => {
+test('rejects a peer URL that two members share', () => {
   expect(problem('--name=a', ADVERTISED, '--initial-cluster=a=http://10.0.0.1:2380,b=http://10.0.0.1:2380')).toEqual([
     'MUSTER_PEER_URL_DUPLICATE',
     'initial cluster a=http://10.0.0.1:2380,b=http://10.0.0.1:2380 has duplicate url',
   ])
 })
 
-test('an --initial-cluster with nothing in it founds no cluster of one', () => {
+test('rejects an empty --initial-cluster instead of bootstrapping a single-member cluster', () => {
   expect(problem('--initial-cluster=')).toEqual([
     'MUSTER_NAME_NOT_IN_CLUSTER',
     expect.stringContaining('names no member'),

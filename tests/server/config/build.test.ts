@@ -1,4 +1,4 @@
-/** Every flag arrives in the settings. That the server reads each of those is in tests/tidy/settings.test.ts. */
+/** Tests that every flag changes the built config. tests/tidy/settings.test.ts checks that the server reads each setting. */
 import { expect, test } from 'vitest'
 import { buildConfig } from '../../../src/server/config/build.ts'
 import type { Option } from '../../../src/server/config/option.ts'

@@ -1,4 +1,4 @@
-/** Files of options, in the two forms of etcd's history. */
+/** Tests the two config file formats of etcd: YAML (`--config-file`) and the TOML of etcd 0.4 (`-config`). */
 import { describe, expect, test } from 'vitest'
 import { loadConfig } from '../../../src/server/config/load.ts'
 
@@ -51,7 +51,7 @@ debug: false
 `
 
 describe('--config-file', () => {
-  test('is YAML whose keys are flags; sections are those of TLS', () => {
+  test('reads YAML with flag names as keys and nested sections for TLS', () => {
     const { config, warnings } = loaded('/c', YAML, ['--config-file', '/c'])
     expect(config).toMatchObject({
       name: 'node1',
@@ -76,7 +76,7 @@ describe('--config-file', () => {
     ])
   })
 
-  test('stands alone: flags and variables beside it are reported and ignored', () => {
+  test('ignores other flags and environment variables, with a warning for each', () => {
     const env = { ETCD_CONFIG_FILE: '/c', ETCD_HEARTBEAT_INTERVAL: '10' }
     const { config, warnings } = loaded('/c', 'name: a', ['--name=b'], env)
     expect([config.name, config.heartbeatIntervalMs]).toEqual(['a', 100])
@@ -86,7 +86,7 @@ describe('--config-file', () => {
     ])
   })
 
-  test('keys that nobody knows are reported', () => {
+  test('warns about unknown keys', () => {
     expect(loaded('/c', 'nane: a', ['--config-file=/c']).warnings).toEqual(['unrecognized key nane in /c'])
     expect(loaded('/c', '', ['--config-file=/c']).warnings).toEqual([])
   })
@@ -100,12 +100,12 @@ describe('--config-file', () => {
     ['- a', 'cannot read /c: want keys and values'],
     ['a: [', expect.stringMatching(/^musterd: cannot read \/c: ./)],
     ['peers: 10.0.0.1:7001', expect.stringMatching(/^musterd: peers in \/c cannot be honoured: /)],
-  ])('%j ends with status 1 and one sentence', (text, sentence) => {
+  ])('exits with status 1 and a one-line error for the content %j', (text, sentence) => {
     const wanted = typeof sentence === 'string' ? `musterd: ${sentence}` : sentence
     expect(failure('/c', text, ['--config-file=/c'])).toEqual([1, wanted])
   })
 
-  test('a file that is not there ends with status 1', () => {
+  test('exits with status 1 when the file does not exist', () => {
     expect(failure('/c', '', ['--config-file=/d'])).toEqual([
       1,
       "musterd: cannot read the file of flag --config-file: ENOENT: no such file, open '/d'",
@@ -132,7 +132,7 @@ bind_addr = "0.0.0.0"
 active_size = 9
 `
 
-  test('is the TOML of etcd 0.4, and comes after flags and variables', () => {
+  test('reads the TOML of etcd 0.4, with lower precedence than flags and environment variables', () => {
     const { config, warnings } = loaded('/t', TOML, ['-config', '/t'], { ETCD_NAME: 'other' })
     expect(config).toMatchObject({ name: 'other', dataDir: '/var/lib/etcd', cors: ['http://a.example'] })
     expect(config.listenPeerUrls.map(({ href }) => href)).toEqual(['http://0.0.0.0:7001'])
@@ -140,13 +140,13 @@ active_size = 9
     expect(warnings).toContain('cluster-active-size in /t is ignored: muster has no standby members')
   })
 
-  test('a file that is no TOML ends with status 1', () => {
+  test('exits with status 1 when the file is not valid TOML', () => {
     expect(failure('/t', 'ETCD_NAME=a b', ['-config=/t'])).toEqual([1, expect.stringMatching(/cannot read \/t: /)])
   })
 })
 
-describe('a file as people save it', () => {
-  test('null and ~ are no value; in quotes they are text', () => {
+describe('YAML config file parsing', () => {
+  test('treats null and ~ as unset, and a quoted "null" as a string', () => {
     const { config } = loaded('/c', 'name: ~\ndata-dir: null\ndiscovery: NULL\ncors: "null"\n', ['--config-file', '/c'])
     expect(config).toMatchObject({ name: 'default', dataDir: 'default.etcd', discovery: '', cors: ['null'] })
     const tls = loaded('/c', 'client-transport-security: null\npeer-transport-security:\n', ['--config-file', '/c'])
@@ -160,27 +160,27 @@ describe('a file as people save it', () => {
     ['yes', true],
     ['ON', true],
     ['true', true],
-  ])('%s is a word for yes or no', (word, isOn) => {
+  ])('parses %s as a boolean', (word, isOn) => {
     expect(loaded('/c', `strict-reconfig-check: ${word}\n`, ['--config-file', '/c']).config.strictReconfigCheck).toBe(
       isOn,
     )
   })
 
-  test('a word for yes or no stays a word where text is wanted', () => {
+  test('keeps "no" and "off" as strings for string options', () => {
     expect(loaded('/c', 'name: no\nproxy: off\n', ['--config-file', '/c']).config).toMatchObject({
       name: 'no',
       proxy: 'off',
     })
   })
 
-  test('keys count in any letter case', () => {
+  test('matches keys case-insensitively', () => {
     const text = 'Name: a\nDATA-DIR: d\nClient-Transport-Security:\n  Cert-File: /c.pem\n  Key-File: /k.pem\n'
     const { config, warnings } = loaded('/c', text, ['--config-file', '/c'])
     expect(config).toMatchObject({ name: 'a', dataDir: 'd', clientTls: { certFile: '/c.pem' } })
     expect(warnings).toEqual([])
   })
 
-  test('a file far beyond its purpose is refused before it is parsed', () => {
+  test('rejects an oversized file before parsing it', () => {
     const text = Array.from({ length: 50_000 }, (_, at) => `key${at}: 1`).join('\n')
     expect(failure('/c', text, ['--config-file', '/c'])).toEqual([
       1,
@@ -189,7 +189,7 @@ describe('a file as people save it', () => {
   })
 })
 
-describe('protection that a file would override', () => {
+describe('security options combined with --config-file', () => {
   test.for([
     ['--client-cert-auth', 'name: a'],
     ['--peer-client-cert-auth', 'peer-transport-security: {client-cert-auth: false}'],
@@ -198,24 +198,24 @@ describe('protection that a file would override', () => {
     ['--require-login', 'name: a'],
     ['--host-whitelist=a', 'name: a'],
     ['--proxy=readonly', 'proxy: on'],
-  ])('is refused: %s', ([flag, text]) => {
+  ])('startup fails when the file would override a security flag: %s', ([flag, text]) => {
     expect(failure('/c', text, ['--config-file=/c', flag])).toEqual([
       1,
       `musterd: flag ${flag.split('=')[0]} would be ignored beside /c: move it into that file, or remove it`,
     ])
   })
 
-  test("is refused beside a member's folder too, unless the folder says the same", () => {
+  test("startup fails if a member folder's config file conflicts with ETCD_REQUIRE_LOGIN, but not if it agrees", () => {
     const given = (text) => ['/c', `member-folder: true\n${text}`, ['--config-file=/c'], { ETCD_REQUIRE_LOGIN: '1' }]
     expect(failure(...given('require-login: false'))[1]).toContain('ETCD_REQUIRE_LOGIN would be ignored')
     expect(loaded(...given('require-login: true')).config.requireLogin).toBe(true)
   })
 
-  test('is not asked for by a switch that is off', () => {
+  test('a security flag set to false causes only a warning', () => {
     expect(loaded('/c', 'name: a', ['--config-file=/c', '--client-cert-auth=false']).warnings).toHaveLength(1)
   })
 
-  test('is not lost to a misspelt key', () => {
+  test('a misspelled key in a TLS section is an error', () => {
     const text = 'peer-transport-security: {peer-client-cert-auth: true}'
     expect(failure('/c', text, ['--config-file=/c'])[1]).toContain('unrecognized key peer-client-cert-auth under')
   })

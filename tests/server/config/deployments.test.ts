@@ -1,4 +1,7 @@
-/** What public command lines and environments are understood as, without starting anything: see `tests/e2e/process/command-lines.test.ts` for that. */
+/**
+ * Tests how command lines and environments from public deployments are parsed, without starting a server.
+ * `tests/e2e/process/command-lines.test.ts` starts them.
+ */
 import { describe, expect, test } from 'vitest'
 import { checkBootstrap } from '../../../src/server/config/bootstrap.ts'
 import type { Config } from '../../../src/server/config/config.ts'
@@ -32,8 +35,8 @@ function understand({ words = '', environment = '' }: Launch, file: Deployment['
   return { ...loaded, refusal: undefined }
 }
 
-describe('options of', () => {
-  test.each(DEPLOYMENTS)('$what', ({ machines, file, outcome, warnings }) => {
+describe('etcd options from public deployments', () => {
+  test.each(DEPLOYMENTS)('give the expected result and warnings for $what', ({ machines, file, outcome, warnings }) => {
     for (const [machine, launch] of Object.entries(machines)) {
       const understood = understand(launch, file)
       if (outcome !== 'serves') {
@@ -48,7 +51,7 @@ describe('options of', () => {
   })
 })
 
-test('there are at least twenty, and each says something else', () => {
+test('the fixture has at least 20 deployments, each with a distinct description', () => {
   expect(DEPLOYMENTS.length).toBeGreaterThanOrEqual(20)
   expect(new Set(DEPLOYMENTS.map(({ what }) => what)).size).toBe(DEPLOYMENTS.length)
 })

@@ -1,4 +1,4 @@
-/** No flag of etcd is unknown: those of the versions whose users this is for, and those of the etcd that is installed. */
+/** Tests that musterd recognizes every flag of the etcd versions that it replaces, and of the installed etcd. */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from 'vitest'
 import { loadConfig } from '../../../src/server/config/load.ts'
@@ -62,21 +62,21 @@ function isKnown(flag: string): boolean {
   return obsoleteFlag(flag) !== undefined || OPTION_ROWS.some(([, option]) => option.flag === flag)
 }
 
-describe('the flags', () => {
-  test('of 0.4.6 are all known', () => {
+describe('etcd flag compatibility', () => {
+  test('recognizes every flag of etcd 0.4.6', () => {
     expect(FLAGS_0_4.filter((flag) => !isKnown(flag))).toEqual([])
   })
 
-  test('of 2.3 are all known', () => {
+  test('recognizes every flag of etcd 2.3', () => {
     expect(FLAGS_2_3.filter((flag) => !isKnown(flag))).toEqual([])
   })
 
-  test.skipIf(helpText === '')('of the etcd on this machine are all known (skipped where there is none)', () => {
+  test.skipIf(helpText === '')('recognizes every flag of the installed etcd (skipped if none is installed)', () => {
     expect(FLAGS_INSTALLED.length).toBeGreaterThan(50)
     expect(FLAGS_INSTALLED.filter((flag) => !isKnown(flag))).toEqual([])
   })
 
-  test('have variables, which nobody reports as unknown', () => {
+  test('recognizes the ETCD_ environment variable of every flag', () => {
     for (const flag of new Set([...FLAGS_0_4, ...FLAGS_2_3, ...FLAGS_INSTALLED])) {
       const loaded = loadConfig([], { [variableOf(flag, 'ETCD_')]: 'x' })
       const said = 'exit' in loaded ? (loaded.exit.stderr ?? '') : loaded.warnings.join('\n')

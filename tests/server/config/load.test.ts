@@ -1,4 +1,4 @@
-/** From words and variables to settings, or to one clear sentence. */
+/** Tests loading the config from arguments and environment variables, and the one-line errors for invalid input. */
 import { describe, expect, test } from 'vitest'
 import { type ExitResult, loadConfig } from '../../../src/server/config/load.ts'
 import { OBSOLETE_FLAGS } from '../../../src/server/config/obsolete.ts'
@@ -33,7 +33,7 @@ function hrefs(endpoints: readonly { readonly href: string }[]): readonly string
 }
 
 describe('defaults', () => {
-  test('one member on localhost that keeps its data beside the caller', () => {
+  test('configure a single member on localhost with its data in the working directory', () => {
     const { config, warnings } = load([])
     expect(warnings).toEqual([])
     expect(config).toMatchObject({
@@ -54,7 +54,7 @@ describe('defaults', () => {
     expect(hrefs(config.initialAdvertisePeerUrls)).toEqual(['http://localhost:2380'])
   })
 
-  test('the ports of etcd before 2.0 and IPv6 are optional listeners', () => {
+  test('include optional listeners on IPv6 and on the port of etcd before 2.0', () => {
     const listeners = config([]).listenClientUrls.map(({ href, optional }) => [href, optional])
     expect(listeners).toEqual([
       ['http://127.0.0.1:2379', false],
@@ -65,7 +65,7 @@ describe('defaults', () => {
     expect(hrefs(config([]).listenPeerUrls.filter(({ optional }) => !optional))).toEqual(['http://127.0.0.1:2380'])
   })
 
-  test('data directory and initial cluster follow the name and the advertised peer URLs', () => {
+  test('derive the data directory and initial cluster from the name and advertised peer URLs', () => {
     const named = config(['-name', 'n1', '-initial-advertise-peer-urls', 'http://10.0.0.1:2380,http://10.0.0.1:7001'])
     expect(named.dataDir).toBe('n1.etcd')
     expect(named.initialCluster.map(({ name, peerUrls }) => [name, hrefs(peerUrls)])).toEqual([
@@ -73,7 +73,7 @@ describe('defaults', () => {
     ])
   })
 
-  test('every default lies within the bounds of its row', () => {
+  test('every numeric default is within the min and max of its option', () => {
     const defaults = config([]) as unknown as Readonly<Record<string, unknown>>
     for (const [key, { min, max }] of OPTION_ROWS) {
       const value = defaults[key]
@@ -83,7 +83,7 @@ describe('defaults', () => {
     }
   })
 
-  test('the settings are frozen, also inside', () => {
+  test('the config object is deeply frozen', () => {
     const { listenClientUrls, initialCluster } = config([])
     expect(Object.isFrozen(config([]))).toBe(true)
     expect(Object.isFrozen(listenClientUrls[0])).toBe(true)
@@ -92,7 +92,7 @@ describe('defaults', () => {
 })
 
 describe('precedence', () => {
-  test('a flag comes before MUSTER_, that before ETCD_, that before the default', () => {
+  test('a flag overrides MUSTER_*, which overrides ETCD_*, which overrides the default', () => {
     const env = { MUSTER_NAME: 'muster', ETCD_NAME: 'etcd' }
     expect(config(['--name=flag'], env).name).toBe('flag')
     expect(config([], env).name).toBe('muster')
@@ -101,18 +101,18 @@ describe('precedence', () => {
     expect(config([], { ETCD_NAME: '' }).name).toBe('default')
   })
 
-  test('of a flag given twice the last one counts', () => {
+  test('the last value wins when a flag is given twice', () => {
     expect(config(['--name=a', '-name', 'b']).name).toBe('b')
   })
 
-  test('a name may have blanks, as in etcd, but for its ends', () => {
+  test('a name may contain spaces, as in etcd, and is trimmed', () => {
     const { name, dataDir, initialCluster } = config(['--name', ' my etcd '])
     expect([name, dataDir, initialCluster[0]?.name]).toEqual(['my etcd', 'my etcd.etcd', 'my etcd'])
     const listed = config(['--name=my etcd', '--initial-cluster=b=http://h:1, my etcd=http://localhost:2380'])
     expect(listed.initialCluster.map((member) => member.name)).toEqual(['b', 'my etcd'])
   })
 
-  test('variables that nobody knows are reported without their values', () => {
+  test('warns about unknown environment variables without logging their values', () => {
     const { warnings } = load([], { ETCD_FOO: 'secret', MUSTER_BAR: '1', ETCDCTL_API: '2', PATH: '/bin' })
     expect(warnings).toEqual([
       'unrecognized environment variable ETCD_FOO',
@@ -120,7 +120,7 @@ describe('precedence', () => {
     ])
   })
 
-  test('variables of the tool and of old clients are not ours to report, and turn nothing on', () => {
+  test('silently ignores the environment variables of the CLI and of old clients', () => {
     const tool = {
       MUSTER_ENDPOINTS: 'http://h:1',
       MUSTER_USERNAME: 'a:b',
@@ -138,7 +138,7 @@ describe('precedence', () => {
 describe('a static cluster', () => {
   const CLUSTER = 'a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,a=http://10.0.1.1:2380'
 
-  test('URLs of a repeated name are gathered', () => {
+  test('groups the peer URLs of a name that is repeated in --initial-cluster', () => {
     const { initialCluster } = config(['-initial-cluster', CLUSTER])
     expect(initialCluster.map(({ name, peerUrls }) => [name, hrefs(peerUrls)])).toEqual([
       ['a', ['http://10.0.0.1:2380', 'http://10.0.1.1:2380']],
@@ -146,7 +146,7 @@ describe('a static cluster', () => {
     ])
   })
 
-  test('who names URLs to listen on gets those and no more', () => {
+  test('explicit listen URLs replace the default listeners', () => {
     const urls = [
       '--listen-client-urls=http://0.0.0.0:2379,http://[::1]:4001',
       '--advertise-client-urls=http://a.example:2379',
@@ -162,7 +162,7 @@ describe('a static cluster', () => {
   })
 })
 
-test('what scripts leave empty is not given, and lists may end with a comma', () => {
+test('treats an empty value as unset, and allows a trailing comma in a list', () => {
   const empty = config(['--cors=', '--listen-metrics-urls=', '--log-level='])
   expect(empty).toEqual(config([]))
   expect(load(['--initial-cluster=', '--discovery=http://d.example/t'])).toHaveProperty('config')
@@ -170,14 +170,14 @@ test('what scripts leave empty is not given, and lists may end with a comma', ()
   expect(members.map(({ name }) => name)).toEqual(['a'])
 })
 
-test('origins are whatever etcd 2.3 takes for one, and are left as they stand', () => {
+test('--cors accepts the same origins as etcd 2.3 and does not normalize them', () => {
   expect(config(['--cors=app.example.com, http://b.example:80/ ,,null,*,']).cors).toEqual([
     ...['app.example.com', 'http://b.example:80/', 'null', '*'],
   ])
   expect(config(['--cors=,']).cors).toEqual([])
 })
 
-test('a name to listen at is left to the system', () => {
+test('a host name in a listen URL is kept unresolved', () => {
   const { listenClientUrls, listenPeerUrls } = config([
     '--listen-client-urls=http://my_etcd.example:2379',
     '--advertise-client-urls=http://my_etcd.example:2379',
@@ -189,7 +189,7 @@ test('a name to listen at is left to the system', () => {
   ])
 })
 
-describe('mistakes', () => {
+describe('invalid options', () => {
   const CLIENTS = '--advertise-client-urls=http://localhost:2379'
 
   test.each<[readonly string[], number, string]>([
@@ -263,7 +263,7 @@ describe('mistakes', () => {
       '--listen-peer-urls names http://127.0.0.1:1 twice',
     ],
     [['--initial-cluster=a'], 2, 'invalid value "a" for flag --initial-cluster: want a list of NAME=URL, found "a"'],
-  ])('%j ends with status %i and one sentence', (argv, code, sentence) => {
+  ])('%j exits with status %i and a one-line error', (argv, code, sentence) => {
     expect(failure(argv)).toEqual([code, `musterd: ${sentence}`])
   })
 
@@ -283,7 +283,7 @@ describe('mistakes', () => {
     expect([code, line]).toEqual([2, `musterd: invalid value "${text}" for flag --advertise-client-urls: ${sentence}`])
   })
 
-  test('a bad value in a variable names the variable and ends with status 1', () => {
+  test('an invalid environment variable exits with status 1 and is named in the error', () => {
     expect(failure([], { ETCD_HEARTBEAT_INTERVAL: 'abc' })).toEqual([
       1,
       'musterd: invalid value "abc" for ETCD_HEARTBEAT_INTERVAL: want a whole number of milliseconds',
@@ -295,13 +295,13 @@ describe('mistakes', () => {
   })
 })
 
-describe('flags of etcd that are not ours', () => {
-  test('none of them has the name of an option', () => {
+describe('etcd flags that are not muster options', () => {
+  test('no obsolete flag has the same name as an option', () => {
     const flags = [...OPTION_ROWS.map(([, { flag }]) => flag), ...OBSOLETE_FLAGS.map(({ flag }) => flag)]
     expect(flags.filter((flag, at) => flags.indexOf(flag) !== at)).toEqual([])
   })
 
-  test('an old command line goes on, with one warning for each of them', () => {
+  test('an old command line is accepted, with one warning for each ignored flag', () => {
     const { warnings } = load(
       ['-enable-v2', '--logger=zap', '--pre-vote=false', '-max-wals', '5', '--max-txn-ops', '1'],
       { ETCD_AUTO_COMPACTION_RETENTION: '1' },
@@ -322,19 +322,19 @@ describe('flags of etcd that are not ours', () => {
     }
   })
 
-  test('a CA file alone demands certificates, as before 2.1', () => {
+  test('--ca-file alone requires client certificates, as in etcd before 2.1', () => {
     const { clientTls, peerTls } = config(['-ca-file=ca.pem', '--peer-ca-file', 'peers.pem'])
     expect(clientTls).toMatchObject({ trustedCaFile: 'ca.pem', clientCertAuth: true })
     expect(peerTls).toMatchObject({ trustedCaFile: 'peers.pem', clientCertAuth: true })
   })
 
-  test('--debug is the level of the log, unless that is given', () => {
+  test('--debug sets the log level unless --log-level is given', () => {
     expect(config([], { ETCD_DEBUG: '1' }).logLevel).toBe('debug')
     expect(config(['--debug=false']).logLevel).toBe('info')
     expect(config(['--debug', '--log-level=error']).logLevel).toBe('error')
   })
 
-  test('places for the log: the first of several, and the journal by way of standard error', () => {
+  test('--log-outputs uses the first destination, and maps systemd/journal to stderr', () => {
     const of = (text: string) => config([`--log-outputs=${text}`]).logOutput
     expect([of('default'), of('stdout,/var/log/x'), of('systemd/journal'), of('/var/log/x')]).toEqual([
       ...['stderr', 'stdout', 'stderr', '/var/log/x'],
@@ -348,13 +348,13 @@ describe('flags of etcd that are not ours', () => {
   test.each([
     ['33554432', 16_777_216, 'the most there can be'],
     ['1572864', 10_485_760, 'the least that clients of the v2 API may send'],
-  ])('a limit of %s bytes, beyond our own, is taken as %d', (text, taken, why) => {
+  ])('an out-of-range request size limit of %s bytes is clamped to %d', (text, taken, why) => {
     const { config, warnings } = load([], { ETCD_MAX_REQUEST_BYTES: text })
     expect(config.maxRequestBytes).toBe(taken)
     expect(warnings).toEqual([`ETCD_MAX_REQUEST_BYTES is ${text}, and is taken as ${taken} bytes, ${why}`])
   })
 
-  test('one that asks for something else than we do is refused, unless it asks for nothing', () => {
+  test('an unsupported flag such as --peers is an error unless its value has no effect', () => {
     expect(failure(['--peers=10.0.0.1:7001'])).toEqual([
       1,
       'musterd: flag --peers cannot be honoured: going on would found a second cluster beside theirs: name all members with --initial-cluster',
@@ -367,7 +367,7 @@ describe('flags of etcd that are not ours', () => {
 describe('a proxy', () => {
   const LISTEN = '--listen-client-urls=http://127.0.0.1:2379'
 
-  test('advertises nothing, and so need not say what; neither need a member that may become one', () => {
+  test('--advertise-client-urls is optional for a proxy and for a member that may fall back to proxy mode', () => {
     expect(config(['--proxy=on', LISTEN]).proxy).toBe('on')
     expect(config(['--discovery=http://10.0.0.1/t', LISTEN]).discoveryFallback).toBe('proxy')
     expect(failure(['--discovery=http://10.0.0.1/t', '--discovery-fallback=exit', LISTEN])[0]).toBe(1)
@@ -375,7 +375,7 @@ describe('a proxy', () => {
 })
 
 describe('TLS', () => {
-  test('options of both sides are gathered', () => {
+  test('builds separate client and peer TLS settings from the flags', () => {
     const sides = ['--cert-file=c', '--key-file=k', '--client-cert-auth', '--peer-auto-tls', '--peer-cert-allowed-cn=m']
     const { clientTls, peerTls } = config([...sides, '--cipher-suites=A, B'])
     expect(clientTls).toEqual({
@@ -394,7 +394,7 @@ describe('TLS', () => {
 })
 
 describe('--help and --version', () => {
-  test.each([['-h'], ['-help'], ['--help']])('%s prints every option and ends with status 0', (word) => {
+  test.each([['-h'], ['-help'], ['--help']])('%s prints every option and exits with status 0', (word) => {
     const { code, stdout = '', stderr } = exitOf(['--name=x', word])
     expect([code, stderr]).toEqual([0, undefined])
     for (const [, { flag }] of OPTION_ROWS) expect(stdout).toContain(`--${flag} `)
@@ -402,21 +402,21 @@ describe('--help and --version', () => {
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(110)
   })
 
-  test('--version prints the version and ends with status 0', () => {
+  test('--version prints the version and exits with status 0', () => {
     expect(exitOf(['-version'])).toEqual({ code: 0, stdout: expect.stringMatching(/^musterd \d+\.\d+\.\d+\S*\n$/) })
   })
 
-  test('a mistake is followed by a hint', () => {
+  test('a usage error is followed by a hint to run --help', () => {
     expect(exitOf(['--nane']).stderr).toMatch(/\nRun 'musterd --help' for the options\.\n$/)
   })
 })
 
-test('what no path or name ends with does not count: a file of variables from Windows names the same folder', () => {
+test('trims whitespace and carriage returns from values, as left by an env file from Windows', () => {
   const env = { ETCD_DATA_DIR: '/var/lib/etcd\r', ETCD_NAME: ' a\r', ETCD_HEARTBEAT_INTERVAL: '150\r' }
   expect(config([], env)).toMatchObject({ dataDir: '/var/lib/etcd', name: 'a', heartbeatIntervalMs: 150 })
 })
 
-test('quotes that a container engine left around a value are named', () => {
+test('warns about literal quotes that a container engine left around a value', () => {
   const { config: read, warnings } = load([], { ETCD_NAME: '"a"', ETCD_DATA_DIR: "/it's" })
   expect(read.name).toBe('"a"')
   expect(warnings).toEqual([expect.stringMatching(/^ETCD_NAME begins and ends with a quote, .* remove them$/)])

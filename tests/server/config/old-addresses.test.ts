@@ -1,4 +1,4 @@
-/** `-addr` and its kin, as etcd before 2.0 took them. */
+/** Tests `-addr` and the related address flags of etcd before 2.0. */
 import { expect, test } from 'vitest'
 import type { ConfigEndpoint } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
@@ -17,7 +17,7 @@ function addresses(argv: readonly string[], env: Readonly<Record<string, string>
   return { client, peer, warnings, own: hrefs(config.initialCluster[0]?.peerUrls ?? []) }
 }
 
-test('an address to be reached at is listened at on all addresses: in a container it is another machine', () => {
+test('-addr and -peer-addr advertise the given address and listen on 0.0.0.0 with its port', () => {
   const { client, peer, own, warnings } = addresses(['-addr', '10.0.0.1:4002', '-peer-addr=10.0.0.1:7002'])
   expect(client).toEqual(['http://10.0.0.1:4002', 'http://0.0.0.0:4002'])
   expect(peer).toEqual(['http://10.0.0.1:7002', 'http://0.0.0.0:7002'])
@@ -28,11 +28,11 @@ test('an address to be reached at is listened at on all addresses: in a containe
   ])
 })
 
-test('an address of loopback stays there', () => {
+test('a loopback -addr listens only on loopback', () => {
   expect(addresses(['-addr=127.0.0.1:4003']).client).toEqual(['http://127.0.0.1:4003', 'http://127.0.0.1:4003'])
 })
 
-test('an address to bind to has a port of its own, or that of the other', () => {
+test('-bind-addr uses its own port if it has one, and otherwise the port of -addr', () => {
   expect(addresses(['-addr=a.example:4001', '-bind-addr=0.0.0.0']).client).toEqual([
     'http://a.example:4001',
     'http://0.0.0.0:4001',
@@ -43,23 +43,23 @@ test('an address to bind to has a port of its own, or that of the other', () => 
   ])
 })
 
-test('an address to bind to, alone, is where it is reached', () => {
+test('-bind-addr without -addr is also used as the advertised address', () => {
   expect(addresses(['-bind-addr=10.0.0.2:4005']).client).toEqual(['http://10.0.0.2:4005', 'http://10.0.0.2:4005'])
   expect(addresses(['-bind-addr=0.0.0.0:4005']).client).toEqual(['http://localhost:4005', 'http://0.0.0.0:4005'])
 })
 
-test('the variables of CoreOS mean the same, and the newer options come before them', () => {
+test('ETCD_ADDR and ETCD_PEER_ADDR work like the flags, and the newer URL options override them', () => {
   const env = { ETCD_ADDR: '10.0.0.1:4001', ETCD_PEER_ADDR: 'http://10.0.0.1:7001/' }
   expect(addresses([], env).peer).toEqual(['http://10.0.0.1:7001', 'http://0.0.0.0:7001'])
   const newer = ['--advertise-client-urls=http://10.0.0.9:2379', '--listen-client-urls=http://10.0.0.8:2379']
   expect(addresses(newer, env).client).toEqual(['http://10.0.0.9:2379', 'http://10.0.0.8:2379'])
 })
 
-test('an empty one asks for nothing', () => {
+test('an empty -addr or -bind-addr is ignored', () => {
   expect(addresses(['-addr=', '-bind-addr=']).client).toEqual(addresses([]).client)
 })
 
-test('with a certificate they are addresses of TLS', () => {
+test('-addr produces https URLs when a certificate is configured', () => {
   const { client } = addresses(['-addr=10.0.0.1:4001', '-cert-file=c', '-key-file=k'])
   expect(client).toEqual(['https://10.0.0.1:4001', 'https://0.0.0.0:4001'])
 })

@@ -1,4 +1,4 @@
-/** One date for all clients: the time of most members counts, whatever one clock says. */
+/** Tests the cluster time that all clients see. It follows the majority of members, even if one clock is wrong. */
 import { expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
@@ -20,7 +20,7 @@ function memberAt(offMs: number) {
   return { clock, alarms, time: new ClusterTime(clock, alarms) }
 }
 
-test('a clock that is an hour off does not count, and its member says so', () => {
+test("a member whose clock is an hour off uses the majority's time and raises a warning", () => {
   const { clock, alarms, time } = memberAt(HOUR_MS)
   expect(time.aheadMs).toBe(0)
   time.recordPeerTime(B, clock.trueMs + 20)
@@ -34,7 +34,7 @@ test('a clock that is an hour off does not count, and its member says so', () =>
   expect(alarms.list()).toEqual([])
 })
 
-test('those with the right time keep it, also while others are down', () => {
+test('a member with a correct clock keeps its own time, even while the others are down', () => {
   const { clock, alarms, time } = memberAt(0)
   time.recordPeerTime(B, clock.trueMs + HOUR_MS)
   time.recordPeerTime(C, clock.trueMs)
@@ -43,7 +43,7 @@ test('those with the right time keep it, also while others are down', () => {
   expect(alarms.list()).toEqual([])
 })
 
-test('a wrong clock does not count because its member answers first', () => {
+test('does not adopt a wrong clock just because that member replies first', () => {
   const { clock, alarms, time } = memberAt(0)
   time.setPeers(new Set([B, C]))
   time.recordPeerTime(B, clock.trueMs + HOUR_MS)
@@ -53,7 +53,7 @@ test('a wrong clock does not count because its member answers first', () => {
   expect(time.aheadMs).toBe(HOUR_MS)
 })
 
-test('of two members the later clock counts, on both', () => {
+test('in a two-member cluster, both members use the later clock', () => {
   const early = memberAt(-HOUR_MS)
   early.time.recordPeerTime(B, early.clock.trueMs)
   const late = memberAt(0)
@@ -64,7 +64,7 @@ test('of two members the later clock counts, on both', () => {
   expect(early.time.aheadMs).toBe(0)
 })
 
-test('differences below a second are nobody’s business', () => {
+test('ignores clock differences below one second', () => {
   const { clock, time } = memberAt(900)
   time.recordPeerTime(B, clock.trueMs)
   time.recordPeerTime(C, clock.trueMs)

@@ -1,4 +1,4 @@
-/** Three whole members, with TLS between them, compare their data while clients write; one of them has its disk changed behind its back. */
+/** Three real members with peer TLS compare their data while clients write. The test changes the data of one member on disk. */
 import { setTimeout as wait } from 'node:timers/promises'
 import pino from 'pino'
 import { expect, onTestFinished, test } from 'vitest'
@@ -112,7 +112,7 @@ async function compared(homes: readonly Home[], times: number): Promise<void> {
   await eventually('comparisons of all members', () => count() >= before + times)
 }
 
-test('equal members raise no alarm, one whose disk was changed does, and its leader', {
+test('consistent members raise no alarm, and altered data on disk raises one on that member and the leader', {
   timeout: 300_000,
 }, async () => {
   const { homes, folder } = await startHomes()

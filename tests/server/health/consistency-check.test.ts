@@ -1,4 +1,4 @@
-/** The leader compares the data of members: differences are told where they matter, and nothing else is taken for one. */
+/** Tests the leader's comparison of member data. A difference raises an alarm on the affected members, and there are no false alarms. */
 import { expect, test } from 'vitest'
 import type { ComparisonPort, DigestAtIndex } from '../../../src/peer/comparison.ts'
 import { applyAll, type ComparedTree, comparedTrees } from '../../support/compared-trees.ts'
@@ -15,7 +15,7 @@ function alarms(trees: readonly ComparedTree[]): readonly (string | undefined)[]
   return trees.map((tree) => tree.alarm)
 }
 
-test('members that apply the same at different times are equal, while keys are written and expire', async () => {
+test('lagging followers compare as consistent while keys are written and expire', async () => {
   const trees = await comparedTrees({ a: {}, b: {}, c: {} })
   const [leader, ...followers] = trees as [ComparedTree, ...ComparedTree[]]
   let count = 0
@@ -43,7 +43,7 @@ test('members that apply the same at different times are equal, while keys are w
   expect(alarms(trees)).toEqual([undefined, undefined, undefined])
 })
 
-test('a member that holds other data is told of on the leader and on itself, until it is mended', async () => {
+test('a member with different data raises an alarm on itself and the leader until it is repaired', async () => {
   const trees = await comparedTrees({ a: {}, b: {}, c: {} })
   const [leader, , odd] = trees as [ComparedTree, ComparedTree, ComparedTree]
   for (const name of ['1', '2', '3']) applyAll(trees, command.set(`/k${name}`, 'x'))
@@ -68,14 +68,14 @@ test('a member that holds other data is told of on the leader and on itself, unt
   await eventually('no alarm', () => alarms(trees).every((alarm) => alarm === undefined))
 })
 
-test('without a majority all that differ are named', async () => {
+test('the alarm names all differing members when no majority agrees', async () => {
   const trees = await comparedTrees({ a: {}, b: {} })
   for (const tree of trees) tree.rig.apply(command.set('/k', tree.id))
   await eventually('the alarm on both', () => !alarms(trees).includes(undefined))
   expect(trees[1]?.alarm).toMatch(/^ma and mb hold different data at index 3 of the log, and no majority agrees/)
 })
 
-test('that the others agree does not end the alarm of a member that cannot be asked', async () => {
+test('the alarm for a divergent member stays while it is unreachable, and clears when it is removed', async () => {
   const trees = await comparedTrees({ a: {}, b: {}, c: {} })
   const [leader, other, odd] = trees as [ComparedTree, ComparedTree, ComparedTree]
   for (const tree of trees) tree.rig.apply(command.set('/k', tree === odd ? 'lost' : 'kept'))
@@ -89,7 +89,7 @@ test('that the others agree does not end the alarm of a member that cannot be as
   await eventually('no alarm', () => leader.alarm === undefined)
 })
 
-test('when a member has passed the index, all are asked for a later one', async () => {
+test('retries the comparison at a later index when a member has already passed the requested one', async () => {
   const asked: number[] = []
   const port: ComparisonPort = {
     digestAt: async (index, signal) => {
@@ -124,7 +124,7 @@ test.each<[string, ComparisonPort]>([
   ['fails', { digestAt: () => Promise.reject(new Error('no')), onComparisonResult: judged }],
   ['does not answer', { digestAt: () => new Promise(() => {}), onComparisonResult: judged }],
   ['is behind', { digestAt: async () => 'behind', onComparisonResult: judged }],
-])('a member that %s is passed over', async (_what, port) => {
+])('the comparison skips a member that %s', async (_what, port) => {
   const trees = await comparedTrees({ a: {}, b: {}, c: { port } })
   const [leader] = trees as [ComparedTree]
   applyAll(trees, command.set('/k', 'x'))

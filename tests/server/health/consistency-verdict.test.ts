@@ -1,4 +1,4 @@
-/** Who is right, who is in doubt, and which verdict counts. */
+/** Tests which members a data comparison marks as suspect, and when a new result replaces the previous one. */
 import { expect, test } from 'vitest'
 import type { ComparisonResult } from '../../../src/peer/comparison.ts'
 import { memberId } from '../../../src/raft/types.ts'
@@ -31,7 +31,7 @@ test.each([
   ['a1 b1 c1 d2 e3', 'abcde', 'de'],
   // d and e are learners: they are compared, and do not count.
   ['a1 b2 d1 e1', 'abc', 'abde'],
-])('of %s, with the voters %s, in doubt are: %s', (digests, voters, expected) => {
+])('with member digests "%s" and voters "%s", the suspect members are "%s"', (digests, voters, expected) => {
   expect([...suspectMembers(verdictOf(digests), ids(voters))].sort().join('')).toBe(expected)
 })
 
@@ -44,14 +44,14 @@ test.each([
   ['who agreed is not asked', 'a1 b1 c2', 'a1 c1', 'now'],
   ['somebody else differs', 'a1 b1 c2', 'a1 b2', 'now'],
   ['who differed is no member any more', 'a1 b1 d2', 'a1 b1', 'now'],
-])('when %s', (_when, before, now, counts) => {
+])('chooses between the previous and the new comparison result when %s', (_when, before, now, counts) => {
   const verdicts = { before: before === undefined ? undefined : verdictOf(before, 5), now: verdictOf(now) }
   const isMember = (id: string): boolean => id !== 'd'
   const counting = effectiveResult(verdicts.before, verdicts.now, ids('abc'), isMember)
   expect(counting).toBe(verdicts[counts as 'before' | 'now'])
 })
 
-test('the sentence names several, too', () => {
+test('the alarm text names all divergent members', () => {
   const text = describeMismatch(verdictOf('a1 b1 c1 d2 e3'), ids('abcde'), (id) => `m${id}`)
   expect(text).toBe(
     'md and me hold other data than ma and mb and mc at index 7 of the log: remove them one after the other from the cluster and add them again with an empty data directory',

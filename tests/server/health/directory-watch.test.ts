@@ -1,4 +1,4 @@
-/** A member whose data directory is deleted writes it again from memory. Where it cannot, it holds its writes and can still be saved. */
+/** Tests that a member rewrites a deleted data directory from memory. If it cannot, it blocks writes, and a snapshot can still be saved. */
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -26,7 +26,7 @@ async function running(snapshotCount = 16) {
 }
 
 test.for(['', 'db/store/wal', ...sized([], ['db/store', 'db/store/keys-1'])])(
-  '"./%s" goes under load, and no write is lost',
+  'no write is lost when "./%s" in the data directory is deleted under load',
   async (part) => {
     const { dataDir, client, remove, countAfterRestart } = await running()
     remove(part)
@@ -36,13 +36,13 @@ test.for(['', 'db/store/wal', ...sized([], ['db/store', 'db/store/keys-1'])])(
   },
 )
 
-test('a stop that comes first still saves the data', async () => {
+test('stopping right after the data directory is deleted still saves the data', async () => {
   const { remove, countAfterRestart } = await running()
   remove()
   expect(await countAfterRestart()).toBe(300)
 })
 
-test('while the directory cannot be made again, writes wait and a snapshot has every key', async () => {
+test('while the data directory cannot be recreated, writes block and a snapshot contains every key', async () => {
   const { dataDir, server, client, remove, untilAlarm, countAfterRestart } = await running()
   remove()
   writeFileSync(dataDir, 'in the way')
@@ -56,7 +56,7 @@ test('while the directory cannot be made again, writes wait and a snapshot has e
   expect(await countAfterRestart()).toBe(301)
 })
 
-test('other data that were put in its place are left alone', async () => {
+test('does not overwrite another data directory that was moved into its place', async () => {
   const { dataDir, server, remove, untilAlarm } = await running(10_000)
   await (await startServer({ dataDir: `${dataDir}.other` })).stop()
   const before = await fingerprint(`${dataDir}.other`)

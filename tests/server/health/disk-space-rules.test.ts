@@ -1,4 +1,4 @@
-/** When there is little room for the data, and what follows: the numbers, without a disk. */
+/** Tests the thresholds for low disk space and their consequences. These are pure calculations, without a disk. */
 import { expect, test } from 'vitest'
 import type { CapacityStage } from '../../../src/peer/vitals.ts'
 import { memberId } from '../../../src/raft/types.ts'
@@ -24,14 +24,14 @@ function stagesAt(diskMib: number, freeMib: readonly number[]): readonly Capacit
   })
 }
 
-test('a disk goes through a warning before it is full, and a little more room is needed to leave a stage than to enter it', () => {
+test('the space stage moves from ample to low to full, with hysteresis on the way back', () => {
   expect(stagesAt(100_000, [600, 500, 256, 300, 385, 700, 800])).toEqual([
     ...['ample', 'low', 'full', 'full', 'low', 'low', 'ample'],
   ])
   expect(stagesAt(64, [50, 40, 32, 35, 37])).toEqual(['ample', 'low', 'full', 'full', 'low'])
 })
 
-test('a quota bounds the store in the same way, whichever comes first', () => {
+test('a quota uses the same stages as the disk, and the tighter limit applies', () => {
   const disk = { freeBytes: LARGE, diskBytes: LARGE }
   const judged = (storeMib: number, quotaMib: number) =>
     evaluateSpace({ ...disk, fileBytes: storeMib * MIB, storeBytes: storeMib * MIB }, quotaMib * MIB, 'ample')
@@ -44,14 +44,14 @@ test('a quota bounds the store in the same way, whichever comes first', () => {
   expect(evaluateSpace(shortDisk, 1000 * MIB, 'ample')).toMatchObject({ stage: 'full', bound: 'disk' })
 })
 
-test('the bound that is told is that at which writes are refused', () => {
+test('the reported size limit is the size at which writes are refused', () => {
   const measured = { freeBytes: 4256 * MIB, diskBytes: LARGE, fileBytes: 500 * MIB, storeBytes: 500 * MIB }
   expect(maxDatabaseBytes(measured, 0)).toBe(1500 * MIB)
   expect(maxDatabaseBytes(measured, 800 * MIB)).toBe(800 * MIB)
   expect(maxDatabaseBytes(measured, 9000 * MIB)).toBe(1500 * MIB)
 })
 
-test('history and log take a small part of a small disk', () => {
+test('the history and the log get a sixteenth of a small disk or quota', () => {
   expect(retentionShareOf(64 * MIB, 0)).toBe(4 * MIB)
   expect(retentionShareOf(LARGE, 160 * MIB)).toBe(10 * MIB)
 })
@@ -64,7 +64,7 @@ test.for([
   ['two of three are full', ['full', 'out', 'ample'], true],
   ['half of four are full', ['full', 'full', 'ample', 'ample'], true],
   ['the only one is full', ['full'], true],
-] as const)('whether a cluster is full: %s', ([, stages, expected]) => {
+] as const)('decides whether the cluster is full when %s', ([, stages, expected]) => {
   const voters = stages.map((_, at) => memberId(`${at + 1}`))
   expect(isFull(voters, (id) => stages[Number(id) - 1])).toBe(expected)
 })
@@ -85,7 +85,7 @@ test.for([
   expect([stageAt((store - 1) * MIB), stageAt((store + 1) * MIB)]).toEqual(['low', 'full'])
 })
 
-test('garbage uses up no quota, and is compacted once', () => {
+test('garbage does not count against the quota, and triggers only one compaction', () => {
   const littered = {
     diskBytes: LARGE,
     freeBytes: LARGE,

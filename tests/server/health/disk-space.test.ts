@@ -1,4 +1,7 @@
-/** A member watches its room as it is used up, and has the database give back what was deleted. The disk is a fake: no root, no real full disk. */
+/**
+ * Tests that a member monitors its free disk space, and compacts the database to reclaim deleted data. The disk is a fake, so the tests
+ * need neither root nor a full disk.
+ */
 import { expect, test, vi } from 'vitest'
 import type { DiskSpace } from '../../../src/disk/usage.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
@@ -57,7 +60,7 @@ function watchOver(disk: FakeDisk) {
   return { watch, alarms, stages }
 }
 
-test('it looks again as writes use up what is left, and not only when time has passed', async () => {
+test('measures free space again as writes use it up, without waiting for the poll interval', async () => {
   const disk = new FakeDisk()
   const { watch, alarms, stages } = watchOver(disk)
   await watch.poll()
@@ -73,7 +76,7 @@ test('it looks again as writes use up what is left, and not only when time has p
   expect(alarms.list()).toMatchObject([{ code: 'MUSTER_LOW_SPACE', isWarning: true }])
 })
 
-test('deleted keys give their room back, and the warning ends by itself', async () => {
+test('compaction reclaims the space of deleted keys, and the low-space warning clears', async () => {
   const disk = new FakeDisk()
   const { watch, alarms } = watchOver(disk)
   disk.write(600 * MIB)
@@ -114,7 +117,7 @@ test('a compaction waits for a checkpoint after deletes, but not after overwrite
   expect(disk.checkpoints).toBe(checkpoints + 1)
 })
 
-test('tables that are written anew before the old ones go are no shortage', async () => {
+test('temporary disk use while tables are rewritten does not count as low space', async () => {
   const disk = new FakeDisk()
   const { watch } = watchOver(disk)
   disk.write(400 * MIB)
@@ -158,7 +161,7 @@ function watchSmallDisk() {
   return { rig, watch, stateAt }
 }
 
-test('writes stop as soon as another program takes the room, and checkpoints stop when no compaction fits', async () => {
+test('writes stop when another program fills the disk, and checkpoints stop when no compaction fits', async () => {
   const { watch, stateAt } = watchSmallDisk()
   expect(watch.roomForCheckpoint(), 'before the first measurement').toBe('none')
   expect(await stateAt(40)).toBe('all enough')
@@ -177,7 +180,7 @@ test('a burst of writes cannot overrun the disk between two measurements', async
   expect(watch.claim(MIB, true)).toBe(true)
 })
 
-test('past events are discarded only if most keys were deleted and the checkpoint does not fit otherwise', async () => {
+test('discards the event history only if most keys were deleted and the checkpoint does not fit otherwise', async () => {
   const { rig, stateAt } = watchSmallDisk()
   for (let at = 0; at < 4; at++) rig.do(command.remove(`/${at}`))
   expect(await stateAt(9)).toBe('deletes none')

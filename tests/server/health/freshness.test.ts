@@ -1,4 +1,4 @@
-/** A member knows how old its data may be, and sends watchers away when that is too old. */
+/** Tests that a member tracks how stale its data may be, and disconnects watchers when the data is too stale. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
@@ -22,7 +22,7 @@ function member(isAlone) {
   return { freshness, reads, sendWaitersAway, alarms: replica.alarms }
 }
 
-test('the age counts from when a read was asked, not from its answer', () => {
+test('data age is measured from when the confirming read was sent, not from its reply', () => {
   const { freshness, reads, sendWaitersAway, alarms } = member(false)
   vi.advanceTimersByTime(5000)
   expect([freshness.isStale, reads.length]).toEqual([false, 1])
@@ -36,7 +36,7 @@ test('the age counts from when a read was asked, not from its answer', () => {
   expect([freshness.ageMs, freshness.isStale, alarms.list()]).toEqual([0, false, []])
 })
 
-test('a lone member is never behind anybody', () => {
+test('the member of a single-member cluster is never stale', () => {
   const { freshness } = member(true)
   vi.advanceTimersByTime(60_000)
   expect([freshness.ageMs, freshness.isStale, freshness.wasConfirmed]).toEqual([0, false, true])

@@ -1,4 +1,7 @@
-/** A cluster whose members run short of room, as its clients see it. How much room there is, a fake tells: this needs no root and fills no disk. */
+/**
+ * Tests how a cluster that is low on disk space or memory behaves for clients. A fake reports the free space, so the tests need no root and
+ * fill no disk.
+ */
 import pino from 'pino'
 import { expect, onTestFinished, test } from 'vitest'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
@@ -43,7 +46,7 @@ async function ask(home: Home, method: string, path: string, form?: Record<strin
   return `${answer.status} ${await answer.text()}`
 }
 
-test('writes that need room are refused while too few members have any, and go on by themselves', async () => {
+test('refuses writes that grow the store while a majority is low on disk, and recovers automatically', async () => {
   const homes = await startHomes(['m1', 'm2', 'm3'])
   const [a, b, c] = homes as readonly [Home, Home, Home]
   const keys = '/v2/keys/services/web/a'
@@ -77,7 +80,7 @@ test('writes that need room are refused while too few members have any, and go o
   }
 })
 
-test('a member without any room lets the others go on, and catches up when it has some', async () => {
+test('a leader that runs out of disk steps down, and catches up once space is freed', async () => {
   const homes = await startHomes(['m1', 'm2', 'm3'])
   const statusOf = async (home: Home) =>
     JSON.parse((await ask(home, 'GET', '/muster/v1/status')).slice(4)) as { role: string; storeIndex: number }

@@ -1,4 +1,4 @@
-/** The memory for the store: the rule, the warning before the refusal, bursts, and snapshots that do not fit. */
+/** Tests the memory limit of the store: its formula, the warning before writes are refused, bursts, and snapshots that do not fit. */
 import { expect, test } from 'vitest'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { MemoryWatch } from '../../../src/server/health/memory.ts'
@@ -26,16 +26,16 @@ test.for([
   [512, 85],
   [1024, 256],
   [4096, 1280],
-] as const)('%i MiB of memory are enough for the store that docs/capacity.md names', ([memory, store]) => {
+] as const)('%i MiB of memory gives the store limit listed in docs/capacity.md', ([memory, store]) => {
   expect(Math.floor(storeLimitOf(memory * MIB) / MIB)).toBe(store)
 })
 
-test('a small member keeps up with any store that its heap could hold without the limits', () => {
+test('a member with 256 MiB accepts a store over its limit as long as the store fits in the heap', () => {
   expect([isOutOfMemory(120 * MIB, 256 * MIB), isOutOfMemory(128 * MIB, 256 * MIB)]).toEqual([false, true])
   expect(fitsWithSnapshot(60 * MIB, 60 * MIB, 256 * MIB)).toBe(true)
 })
 
-test('the warning comes first, then the refusal, and deletes end both', () => {
+test('a growing store raises a warning, then refuses writes, and shrinking it clears both', () => {
   const { alarms, memory, stageAt } = watching()
   expect([stageAt(191), alarms.list()]).toEqual(['ample', []])
   expect([stageAt(192), memory.reserve(1)]).toEqual(['low', 'reserved'])
@@ -48,7 +48,7 @@ test('the warning comes first, then the refusal, and deletes end both', () => {
   expect(stageAt(512)).toBe('out')
 })
 
-test('the voters share a sixteenth of the limit for writes on their way, or what is left', () => {
+test('in-flight writes of all voters share 1/16 of the limit, or the remaining space if that is less', () => {
   const { memory, stageAt, burst } = watching()
   memory.setVoterLimits(4, [])
   expect([burst(), memory.reserve(1)]).toEqual([4, 'later'])
@@ -57,7 +57,7 @@ test('the voters share a sixteenth of the limit for writes on their way, or what
   expect(burst()).toBe(2)
 })
 
-test('writes that timed out count until the member has applied what is committed', () => {
+test('timed-out writes keep their reservation until the member has applied all committed entries', () => {
   const { replica, memory, stageAt, burst } = watching()
   stageAt(246)
   replica.commitIndex = 9
@@ -67,7 +67,7 @@ test('writes that timed out count until the member has applied what is committed
   expect(burst()).toBe(10)
 })
 
-test('the voter with the least memory sets the limit, and is the one that warns', () => {
+test('the voter with the least memory sets the limit, and other members raise no warning for it', () => {
   const { alarms, memory, stageAt } = watching()
   memory.setVoterLimits(3, [{ storeLimit: 500 * MIB }, { storeLimit: 50 * MIB }])
   expect([stageAt(50), memory.isFull, memory.reserve(1), alarms.list()]).toEqual(['ample', true, 'refused', []])
@@ -75,7 +75,7 @@ test('the voter with the least memory sets the limit, and is the one that warns'
   expect(memory.reserve(1)).toBe('reserved')
 })
 
-test('a full store fits beside a full store; more raises an alarm until the member gets on', () => {
+test('accepts a full-size snapshot beside a full store; a larger one raises an alarm until the member progresses', () => {
   const { alarms, replica, memory, stageAt } = watching()
   stageAt(280)
   expect(memory.admitSnapshot(280 * MIB)).toBe(true)
@@ -88,7 +88,7 @@ test('a full store fits beside a full store; more raises an alarm until the memb
   expect(alarms.list()).toEqual([])
 })
 
-test('the largest writes that three members let in at once leave room for a snapshot', () => {
+test('the largest writes that three members admit concurrently still leave memory for a snapshot', () => {
   const { memory, stageAt } = watching()
   memory.setVoterLimits(3, [])
   stageAt(198)

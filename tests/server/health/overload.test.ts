@@ -1,4 +1,4 @@
-/** When a member takes itself for too busy to hear its clients, and what then goes first. */
+/** Tests when a member considers itself too overloaded to serve its clients, and which work then has priority. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
@@ -24,7 +24,7 @@ function start() {
   return { overload, stall, line: new HandshakeQueue(overload) }
 }
 
-test('a loop that keeps lagging slows TTLs down until 5 s after it, and one pause does not', () => {
+test('sustained event loop lag slows TTL expiry until 5 s after it ends, but a single stall does not', () => {
   const { overload, stall } = start()
   stall(3000)
   expect(overload.pace).toBe(1)
@@ -35,14 +35,14 @@ test('a loop that keeps lagging slows TTLs down until 5 s after it, and one paus
   expect(overload.pace).toBe(1)
 })
 
-test('so does a handshake that has waited for a second', () => {
+test('a TLS handshake that has been queued for a second slows TTL expiry', () => {
   const { overload, stall, line } = start()
   line.add(() => {})
   stall(1100)
   expect(overload.pace).toBe(1 / 4)
 })
 
-test('handshakes give way while renewals are late, but do not stop', () => {
+test('TLS handshakes are throttled, but not stopped, while renewals are delayed', () => {
   const { overload, stall, line } = start()
   const [write, begin] = [vi.fn(), vi.fn()]
   new RenewalBatcher({ write }, overload).add({ paths: ['/k'], ttl: { ms: 30_000 } }, () => {})

@@ -1,4 +1,4 @@
-/** Which writes and which of the other members' messages a member takes. */
+/** Tests which client writes and peer messages a member accepts when disk space is low. */
 import { expect, test, vi } from 'vitest'
 import type { WriteAllowance } from '../../../src/peer/vitals.ts'
 import { EntryKind } from '../../../src/raft/types.ts'
@@ -52,14 +52,14 @@ test.for([
   { isShort: true, appliedIndex: 9, taken: [HEARTBEAT, VOTE] },
   { isShort: true, appliedIndex: 10, taken: [ENTRIES, HEARTBEAT, VOTE] },
   { isShort: false, appliedIndex: 9, taken: [ENTRIES, HEARTBEAT, VOTE] },
-])('entries are dropped if the disk is short and committed ones wait to be applied (%#)', (row) => {
+])('drops new entries only if disk space is low and committed entries are still unapplied (%#)', (row) => {
   const { vitals, space, replica } = memberWith('all')
   space.isShort = row.isShort
   replica.store.appliedIndex = row.appliedIndex
   expect(vitals.filterIncoming([ENTRIES, HEARTBEAT, VOTE])).toEqual(row.taken)
 })
 
-test('a member that the majority does not need takes only batches that delete keys', () => {
+test('a member low on disk that the majority does not need accepts only batches that delete keys', () => {
   const mixed = { kind: 'append', entries: [...entriesOf(WRITES.small), ...entriesOf(WRITES.delete)] }
   expect(memberWith('small').vitals.filterIncoming([mixed])).toEqual([mixed])
   expect(memberWith('deletes').vitals.filterIncoming([mixed]), 'no checkpoint would fit').toEqual([])
@@ -70,14 +70,14 @@ test('a member that the majority does not need takes only batches that delete ke
 test.for([
   { others: [], fallsBehind: true },
   { others: ['small'], fallsBehind: false },
-])('a short leader hands over only if the majority has more room (%#)', ({ others, fallsBehind }) => {
+])('a leader low on disk transfers leadership only if the majority has more space (%#)', ({ others, fallsBehind }) => {
   const { vitals, replica } = memberWith('small', others)
   replica.roleView.role = 'leader'
   vitals.exchange('c', { room: 'ample', wallMs: 0 })
   expect([vitals.fallsBehind, replica.handOver.mock.calls.length]).toEqual([fallsBehind, Number(fallsBehind)])
 })
 
-test('a member that the majority needs takes all entries, but lets no more be proposed', () => {
+test('a member low on disk that the majority needs appends all entries, but allows only deletes to be proposed', () => {
   expect(memberWith('deletes', ['deletes']).takes()).toEqual({
     fromClients: 'delete',
     appended: 'large small delete',
@@ -85,19 +85,19 @@ test('a member that the majority needs takes all entries, but lets no more be pr
   })
 })
 
-test('a member with room refuses the writes that the majority cannot afford', () => {
+test('a member with free space refuses writes that the majority has no space for', () => {
   const { space, takes } = memberWith('all', ['small', 'deletes'])
   space.isShort = false
   expect(takes().fromClients).toBe('small delete')
 })
 
-test('a member that has no room for a snapshot tells the others not to count on it', () => {
+test('a member without space for a snapshot reports to its peers that it accepts only deletes', () => {
   const { vitals, space } = memberWith('all')
   space.lacksRoomForCopy = true
   expect(vitals.exchange('b', { room: 'ample', wallMs: 0 }).allowance).toBe('deletes')
 })
 
-test('a member whose log has no room takes only messages without entries', () => {
+test('a member without space for its log accepts only messages without entries', () => {
   const { vitals, space, takes } = memberWith('deletes', ['deletes'])
   space.fitsLog = false
   expect(takes()).toEqual({ fromClients: '', appended: '', forwarded: '' })

@@ -1,4 +1,7 @@
-/** Data are read again while the member runs: damage is mended from memory, an alarm is the last resort, and merging tables is neither. */
+/**
+ * Tests the scrub, which rereads the data files while the member runs. Damage is repaired from memory, and raises an alarm only if the
+ * repair fails. Merging tables does not count as damage.
+ */
 import { readFile, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -44,7 +47,7 @@ async function start() {
 test.each([
   ['table', /^db\/store\/keys-2\/\d+\.ldb$/],
   ['segment', /^db\/store\/wal\/.*\.wal$/],
-] as const)('a %s that changes is named, and written anew from memory', async (kind, file) => {
+] as const)('a corrupted %s file is logged and rewritten from memory', async (kind, file) => {
   const { directory, member, value, counts, expectWholeRestart } = await start()
   await member.pass()
   expect(await counts()).toEqual([expect.toSatisfy((bytes: number) => bytes > 200_000), 0])
@@ -58,7 +61,7 @@ test.each([
   await expectWholeRestart()
 })
 
-test('a row that is gone stays damage when a merge has given the loss good checksums', async () => {
+test('detects a lost row even after a compaction has rewritten the table with valid checksums', async () => {
   const { directory, member, expectWholeRestart } = await start()
   // The first key of a block stands there whole. The byte behind it says that the row holds a value.
   const path = join(directory, (await filesOf(directory, 'table'))[0] ?? '')
@@ -75,7 +78,7 @@ test('a row that is gone stays damage when a merge has given the loss good check
   await expectWholeRestart()
 })
 
-test('a journal that has lost its last checkpoint is damage, though the one before it is whole', async () => {
+test('detects a journal that lost its last checkpoint, even though the previous checkpoint is intact', async () => {
   const { directory, member, expectWholeRestart } = await start()
   await member.do(command.set('/keep/new'))
   await member.checkpoint()
@@ -88,7 +91,7 @@ test('a journal that has lost its last checkpoint is damage, though the one befo
 })
 
 test.each(['MANIFEST', '0'])(
-  'a checkpoint with a changed %s in CURRENT is written anew without the scrub',
+  'the next checkpoint repairs a CURRENT file with a corrupted "%s", without a scrub',
   async (text) => {
     const { directory, member, expectWholeRestart } = await start()
     await flipIn(directory, 'current', text)
@@ -99,7 +102,7 @@ test.each(['MANIFEST', '0'])(
   },
 )
 
-test('damaged past events are given up: one snapshot fails, and keys are not harmed', async () => {
+test('a corrupted event history fails one snapshot and is then discarded, with no keys lost', async () => {
   const { directory, member, value } = await start()
   await flipIn(directory, 'history', value)
   await expect(member.snapshot()).rejects.toThrow(/past events up to index \d+ are damaged/)
@@ -109,7 +112,7 @@ test('damaged past events are given up: one snapshot fails, and keys are not har
   expect(member.replica.alarms.list()).toEqual([])
 })
 
-test('files that come and go while others are read are no damage', async () => {
+test('files created and deleted during a scrub pass are not reported as damage', async () => {
   const { member, counts } = await start()
   const random = seeded(2)
   let isWriting = true
@@ -126,7 +129,7 @@ test('files that come and go while others are read are no damage', async () => {
   expect((await counts())[1]).toBe(0)
 })
 
-test('damage that outlasts its repairs is an alarm that names the file, until a pass finds none', async () => {
+test('damage that survives three repairs raises an alarm naming the file, until a pass is clean', async () => {
   let damage: Damage | undefined = { file: 'db/store/wal/SYNCED', what: 'it is missing', missing: '' }
   let repairs = 0
   const log = new RecordedLog()

@@ -1,4 +1,4 @@
-/** Which writes a member can afford with its free disk space: the numbers, without a disk. */
+/** Tests which writes a member allows for a given amount of free disk space. These are pure calculations, without a disk. */
 import { expect, test } from 'vitest'
 import type { WriteAllowance } from '../../../src/peer/vitals.ts'
 import {
@@ -27,17 +27,17 @@ function allowancesAt(diskMib: number, costMib: number, freeMib: readonly number
   return allowances.join(' ')
 }
 
-test('large writes stop first, then small ones, and each needs more room to resume', () => {
+test('as the disk fills, large writes stop before small ones, and each needs extra space to resume', () => {
   expect(allowancesAt(64, 10, [14, 13, 11, 12.5, 13, 15, 16])).toBe('all small deletes deletes small small all')
   expect(allowancesAt(100_000, 0, [32, 31, 15, 47, 48])).toBe('all small deletes small all')
 })
 
-test('checkpoints go on for longer than any write but a delete, so the log can be trimmed', () => {
+test('a checkpoint still fits when only deletes are allowed, so the log can be trimmed', () => {
   expect(allowancesAt(64, 10, [11.5])).toBe('deletes')
   expect([11.5, 10.5].map((free) => fitsCheckpoint(budgetOf(64, free, 10)))).toEqual([true, false])
 })
 
-test('the reserve is enough for all writes, however large the store is', () => {
+test('the disk reserve is enough to allow all writes, regardless of the store size', () => {
   expect(allowancesAt(100_000, boundReclaimCost(5000 * MIB, 100_000 * MIB) / MIB, [255])).toBe('all')
 })
 
@@ -49,7 +49,7 @@ test.for([
   ['a transaction of deletes', { kind: 'transaction', changes: [command.remove('/a')] }, 5000, 'deletes'],
   ['a mixed transaction', { kind: 'transaction', changes: [command.remove('/a'), command.set('/b')] }, 5000, 'all'],
   ['a revocation', { kind: 'access', prevAuthIndex: 0, puts: [] }, 100, 'deletes'],
-] as const)('the allowance that %s needs', ([, asked, bytes, needed]) => {
+] as const)('returns the write allowance required for %s', ([, asked, bytes, needed]) => {
   expect(allowanceNeededBy(asked, bytes)).toBe(needed)
 })
 
@@ -60,11 +60,11 @@ test.for([
   [['all', 'deletes', undefined], 'deletes'],
   [['all', undefined, undefined], 'all'],
   [['all', 'all', 'small', 'small'], 'small'],
-] as const)('the allowance of a cluster is that of a majority (%#)', ([allowances, expected]) => {
+] as const)('the cluster allows the writes that a majority of members allows (%#)', ([allowances, expected]) => {
   expect(clusterAllowanceOf(allowances)).toBe(expected)
 })
 
-test('a refresh costs a checkpoint the whole value, and a delete only its event', () => {
+test('the checkpoint size estimate counts the whole value for a refresh, but only the event for a delete', () => {
   const rig = new StoreRig()
   for (const key of ['/a', '/b']) rig.do(command.set(key, 'x'.repeat(MIB)))
   rig.store.captureCheckpoint().saved()
@@ -78,7 +78,7 @@ test('a refresh costs a checkpoint the whole value, and a delete only its event'
   expect(estimateMib()).toEqual([1, 1, 1])
 })
 
-test('many deletes in one directory cost a checkpoint little more than their paths', () => {
+test('many deletes in one directory add little more than their paths to the checkpoint size estimate', () => {
   const rig = new StoreRig()
   const keys = Array.from({ length: 1000 }, (_, at) => `/dir/${at}`)
   for (const key of keys) rig.do(command.set(key))

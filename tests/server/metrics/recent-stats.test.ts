@@ -1,4 +1,4 @@
-/** An hour of figures in a ring: rates from counts, gaps, and clocks that jump. */
+/** Tests the ring buffer that holds an hour of metrics: rates derived from counters, gaps, and clock jumps. */
 import { beforeEach, expect, test } from 'vitest'
 import { RecentStats } from '../../../src/server/metrics/recent-stats.ts'
 
@@ -30,13 +30,13 @@ function samples(count: number): void {
   }
 }
 
-test('before the first sample nothing is told', () => {
+test('returns no values before the first sample', () => {
   expect(figures.now().memoryBytes).toBeNull()
   for (const sinceMs of [0, -1, START_MS, Number.POSITIVE_INFINITY])
     expect(figures.since(sinceMs).values.reads).toEqual([])
 })
 
-test('a sample has what happened since the one before', () => {
+test('a sample covers the activity since the previous sample', () => {
   samples(1)
   requests = { reads: 30, writes: 10, timed: 20, ms: 50 }
   figures.synced(2)
@@ -50,7 +50,7 @@ test('a sample has what happened since the one before', () => {
   expect(figures.now()).toMatchObject({ reads: 0, writes: 0, requestMs: null, syncs: 0, syncMs: null })
 })
 
-test('only what is after a time is told, and of a later time nothing', () => {
+test('since() returns only the samples after the given time', () => {
   samples(10)
   const { fromMs, everyMs, values } = figures.since(nowMs - 10_000)
   expect({ fromMs, everyMs, count: values.connections.length }).toEqual({
@@ -62,14 +62,14 @@ test('only what is after a time is told, and of a later time nothing', () => {
   expect(figures.since(Number.POSITIVE_INFINITY).values.connections).toEqual([])
 })
 
-test('the ring holds an hour, the latest samples of it', () => {
+test('the ring buffer keeps only the last hour of samples', () => {
   samples(1_000)
   const { fromMs, values } = figures.since(0)
   expect(values.connections).toEqual(new Array(720).fill(7))
   expect(fromMs).toBe(nowMs - HOUR_MS + 5_000)
 })
 
-test('while the machine slept there are gaps, however long it was', () => {
+test('records null samples for the time that the machine was suspended', () => {
   samples(3)
   nowMs += 20_000
   samples(1)
@@ -79,7 +79,7 @@ test('while the machine slept there are gaps, however long it was', () => {
   expect(figures.since(0).values.connections).toEqual([...new Array(719).fill(null), 7])
 })
 
-test('a clock that was set back begins anew', () => {
+test('discards the samples when the clock is set back', () => {
   samples(5)
   nowMs -= HOUR_MS
   samples(2)

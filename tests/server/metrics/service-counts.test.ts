@@ -1,4 +1,4 @@
-/** Registered services are counted as `muster discover` sees them, and no key that anybody writes breaks the count. */
+/** Tests that registered services are counted as `muster discover` lists them, and that arbitrary keys cannot break the count. */
 import { expect, test } from 'vitest'
 import { putRole } from '../../../src/auth/records.ts'
 import { registratorLayout } from '../../../src/catalog/layouts/services.ts'
@@ -29,7 +29,7 @@ function register(member: FakeMember, name: string, id: string, status: Instance
   for (const { path, value } of registratorLayout(instance, PLACE)) put(member, path, value)
 }
 
-test('instances are counted by service and status, whoever registered them', async () => {
+test('counts instances by service and status, including instances with only an address key', async () => {
   const member = new FakeMember()
   register(member, 'web', 'a')
   register(member, 'web', 'b', 'warning')
@@ -45,7 +45,7 @@ test('instances are counted by service and status, whoever registered them', asy
   expect([up, down]).toEqual([2, 1])
 })
 
-test('a service whose instances are gone is still told, with none', async () => {
+test('a service whose instances are gone is still reported, with zero instances', async () => {
   const member = new FakeMember()
   register(member, 'web', 'a')
   for (const path of ['/services/web/a', '/services/web/_meta/a']) {
@@ -55,7 +55,7 @@ test('a service whose instances are gone is still told, with none', async () => 
   expect([...listed, down]).toEqual([['web', NONE], 1])
 })
 
-test('with users, names are told that guests may read, and the others only counted', async () => {
+test('with authentication enabled, names only the services that guests may read, but counts all', async () => {
   const member = new FakeMember()
   register(member, 'open', 'a')
   register(member, 'secret', 'a')
@@ -66,7 +66,7 @@ test('with users, names are told that guests may read, and the others only count
   expect([...listed.keys(), up]).toEqual(['open', 2])
 })
 
-test('of very many services the first are told one by one, and all are counted', async () => {
+test('reports services individually only up to a limit, but counts all of them', async () => {
   const member = new FakeMember()
   const count = LISTED_SERVICES_MAX + 500
   for (let at = 0; at < count; at += 1) register(member, `s${at}`, 'a')
@@ -82,7 +82,7 @@ test('of very many services the first are told one by one, and all are counted',
   expect((await census.summarize()).listed).toBe(listed)
 })
 
-test('a member tells of its version, disk, history, watches and services, whatever stands in the keys', async () => {
+test('exports version, disk, history, watcher and service metrics, even with malformed service keys', async () => {
   const member = new FakeMember()
   register(member, 'web', 'a')
   // As a record this would be too long to be one.

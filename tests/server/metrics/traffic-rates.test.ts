@@ -1,10 +1,10 @@
-/** How much goes between members, per second. */
+/** Tests the per-second rates of traffic between members. */
 
 import { expect, test } from 'vitest'
 import { TrafficMeter } from '../../../src/server/metrics/traffic-rates.ts'
 import { testSignal } from '../../support/scratch.ts'
 
-test('a rate is what came between two looks, and goes back to zero when nothing comes', () => {
+test('computes rates from the traffic between two polls, and returns to zero when idle', () => {
   const counts = { sentAppends: 10, sentBytes: 1000, receivedAppends: 0, receivedBytes: 0 }
   let nowMs = 5_000
   const meter = new TrafficMeter(counts, () => nowMs, testSignal())

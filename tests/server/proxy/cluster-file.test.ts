@@ -1,11 +1,11 @@
-/** What a proxy remembers of the members. */
+/** Tests the file in which a proxy saves the member list. */
 import { mkdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { expect, test } from 'vitest'
 import { clusterFile, readClusterFile, writeClusterFile } from '../../../src/server/proxy/cluster-file.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
-test('peer URLs are remembered as etcd writes them, for this user only', async () => {
+test("saves peer URLs in etcd's format, in a directory that only the owner can access", async () => {
   const folder = await scratchDir()
   await writeClusterFile(folder, { peerUrls: ['http://10.0.0.1:2380', 'http://10.0.0.2:2380'] })
   expect(await readFile(clusterFile(folder), 'utf8')).toBe(
@@ -20,10 +20,13 @@ test('peer URLs are remembered as etcd writes them, for this user only', async (
   expect(await readClusterFile(folder)).toEqual(saved)
 })
 
-test.each(['', '{"PeerURLs":', '{"PeerURLs":[]}', '[]', 'null'])('a file with %j is as good as none', async (text) => {
-  const folder = await scratchDir()
-  expect(await readClusterFile(folder)).toBeUndefined()
-  await mkdir(dirname(clusterFile(folder)))
-  await writeFile(clusterFile(folder), text)
-  expect(await readClusterFile(folder)).toBeUndefined()
-})
+test.each(['', '{"PeerURLs":', '{"PeerURLs":[]}', '[]', 'null'])(
+  'treats a cluster file that contains %j as missing',
+  async (text) => {
+    const folder = await scratchDir()
+    expect(await readClusterFile(folder)).toBeUndefined()
+    await mkdir(dirname(clusterFile(folder)))
+    await writeFile(clusterFile(folder), text)
+    expect(await readClusterFile(folder)).toBeUndefined()
+  },
+)

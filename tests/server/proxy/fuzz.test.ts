@@ -1,7 +1,7 @@
 /**
- * Bytes of all kinds on a proxy's port: it never falls over, what it passes on is well formed, and it holds nothing afterwards.
+ * Sends random bytes to a proxy. The proxy must not crash, must forward only well-formed data, and must leak no requests or watchers.
  *
- * A failure prints the seed and the bytes; `TEST_SEED=n` plays it again.
+ * A failure prints the seed and the bytes. `TEST_SEED=n` replays it.
  */
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -86,7 +86,7 @@ async function metric(name: string): Promise<number> {
   return Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(text)?.[1])
 }
 
-test(`whatever is sent, it goes on to serve (seed ${SEED})`, async () => {
+test(`the proxy keeps serving after random input (seed ${SEED})`, async () => {
   const random = new Prng(SEED).float
   for (let round = 0; round < ROUNDS; round++) {
     const count = 1 + Math.floor(random() * PIECES_MAX)

@@ -1,4 +1,4 @@
-/** When a proxy leaves a member. */
+/** Tests when a proxy switches away from the member that it uses. */
 import { expect, test } from 'vitest'
 import { HangDetector } from '../../../src/server/proxy/hang-detector.ts'
 
@@ -20,20 +20,20 @@ async function round(answers: Readonly<Record<string, (boolean | Promise<boolean
   return { probed: probed.join(''), left }
 }
 
-test('a healthy member costs one probe, and the only member none', async () => {
+test('probes a healthy member once, and does not probe when there is only one member', async () => {
   expect(await round({ a: [true], b: [true] })).toEqual({ probed: 'a', left: [] })
   expect(await round({ a: [false] })).toEqual({ probed: '', left: [] })
 })
 
-test('one that fails before and after another has answered is left for that one, whoever else hangs', async () => {
+test('switches to a responding member when the current one fails both before and after that response', async () => {
   const never = new Promise<boolean>(() => {})
   expect(await round({ a: [false, false], b: [never], c: [true] })).toEqual({ probed: 'abca', left: ['a for c'] })
 })
 
-test('an election moves nobody', async () => {
+test('does not switch members after a brief failure, such as an election', async () => {
   expect(await round({ a: [false, true], b: [true], c: [true] })).toEqual({ probed: 'abca', left: [] })
 })
 
-test('without a majority no member is better', async () => {
+test('does not switch members when all of them fail the probe', async () => {
   expect(await round({ a: [false], b: [false], c: [false] })).toEqual({ probed: 'abc', left: [] })
 })

@@ -1,8 +1,8 @@
-/** Headers that pass through a proxy, and those that do not. */
+/** Tests which headers a proxy forwards and which it drops. */
 import { expect, test } from 'vitest'
 import { requestHeaders, responseHeaders } from '../../../src/server/proxy/headers.ts'
 
-test('a request keeps its headers in order and spelling, but for those of its connection', () => {
+test('forwards request headers in their original order and case, except hop-by-hop headers', () => {
   const raw = [
     'Host',
     'a',
@@ -21,7 +21,7 @@ test('a request keeps its headers in order and spelling, but for those of its co
   ])
 })
 
-test('X-Forwarded-For grows by the client', () => {
+test('appends the client address to X-Forwarded-For', () => {
   expect(requestHeaders(['x-forwarded-for', '1.1.1.1', 'X-Forwarded-For', '2.2.2.2'], '3.3.3.3', 0, 'p1')).toEqual([
     'X-Forwarded-For',
     '1.1.1.1, 2.2.2.2, 3.3.3.3',
@@ -36,11 +36,11 @@ test('X-Forwarded-For grows by the client', () => {
   ])
 })
 
-test('the proxies that a request has passed stand in it', () => {
+test("appends the proxy's id to the muster-proxies header", () => {
   expect(requestHeaders(['Muster-Proxies', 'p1'], undefined, 0, 'p2')).toEqual(['muster-proxies', 'p1, p2'])
 })
 
-test('an answer keeps its headers but for those of its connection', () => {
+test('forwards response headers except hop-by-hop headers', () => {
   const raw = ['X-Etcd-Index', '7', 'Transfer-Encoding', 'chunked', 'Connection', 'close'].map((text) =>
     Buffer.from(text),
   )

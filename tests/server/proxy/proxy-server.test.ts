@@ -1,4 +1,4 @@
-/** A proxy in front of servers of the test's own, or of a true key space: what passes through, and when another member is asked. */
+/** Tests a proxy in front of fake upstream servers or a real key space: request forwarding, and failover to another member. */
 
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -71,8 +71,8 @@ async function ask(url: string, init?: RequestInit) {
   return { status: reply.status, headers: reply.headers, text: await reply.text() }
 }
 
-describe('what passes through', () => {
-  test("a browser may use the proxy's name, which the member does not know, but no page of another site may write", async () => {
+describe('request forwarding', () => {
+  test("accepts a browser write under the proxy's host name, but rejects other origins and unknown hosts", async () => {
     const member = await startHttp()
     onTestFinished(() => member.close())
     const options = { ownNames: ['proxy.test'], login: undefined }
@@ -86,7 +86,7 @@ describe('what passes through', () => {
     expect(await statusOf('other.test', 'other.test')).toBe('421')
   })
 
-  test('every method, path and body, with the answer as the member gave it', async () => {
+  test("forwards any method, path and body, and returns the member's response unchanged", async () => {
     const member = await upstream(async (request, response) => {
       const chunks: Buffer[] = []
       for await (const chunk of request) chunks.push(chunk as Buffer)
@@ -105,7 +105,7 @@ describe('what passes through', () => {
     expect(member.asked).toEqual(['PUT /v2/keys/a?x=%20', 'DELETE /else/where', 'OPTIONS /'])
   })
 
-  test('a large body arrives whole, with its length', async () => {
+  test('forwards a large body completely, with its Content-Length', async () => {
     const member = await upstream(async (request, response) => {
       let bytes = 0
       for await (const chunk of request) bytes += (chunk as Buffer).length
@@ -116,7 +116,7 @@ describe('what passes through', () => {
     expect((await ask(`${url}/v2/keys/a`, { method: 'PUT', body })).text).toBe('3000001 3000001')
   })
 
-  test('a watch of a true key space: head and each event at once, and the member hears when the client leaves', async () => {
+  test('streams the headers and events of a watch immediately, and cancels it when the client disconnects', async () => {
     const http = await startHttp()
     onTestFinished(() => http.close())
     const { url } = await proxyFor([`http://127.0.0.1:${http.port}`])
@@ -133,7 +133,7 @@ describe('what passes through', () => {
     await eventually('the watch to end', () => http.member.store.watchers.count === 0)
   })
 
-  test('an answer of any size is held up by a client that does not read, and not kept', async () => {
+  test('applies backpressure instead of buffering a large response for a client that does not read', async () => {
     let sent = 0
     const member = await upstream((_request, response) => {
       const chunk = Buffer.alloc(1024 * 1024)
@@ -160,8 +160,8 @@ describe('what passes through', () => {
   }, 60_000)
 })
 
-describe('when a member cannot be had', () => {
-  test('the next is asked, also with a write, when nothing reached the first; it is passed over then', async () => {
+describe('failover when a member is unavailable', () => {
+  test('retries a write on the next member if it never reached the first, and then skips the failed member', async () => {
     const gone = `http://127.0.0.1:${await freePort()}`
     const member = await upstream((_request, response) => response.end('here'))
     const { url, lines } = await proxyFor([gone, member.url])
@@ -174,7 +174,7 @@ describe('when a member cannot be had', () => {
     expect(await endpoints(url, 1)).toEqual([member.url])
   })
 
-  test('a member that cannot check the login is passed over for that request alone', async () => {
+  test('skips a member that cannot verify the login, but only for that request', async () => {
     const unsure = await upstream((_request, response) =>
       response.writeHead(500, ['X-Muster-Login', 'unconfirmed']).end('cut off'),
     )
@@ -185,7 +185,7 @@ describe('when a member cannot be had', () => {
     expect(await endpoints(both.url, 2)).toContain(unsure.url)
   })
 
-  test('a write that may have reached a member is not sent to another; a read is', async () => {
+  test('retries a read on another member, but not a write that may have been delivered', async () => {
     const broken = [
       await upstream((request) => request.destroy()),
       await upstream((request) => request.destroy()),
@@ -207,7 +207,7 @@ describe('when a member cannot be had', () => {
     expect([none.status, none.text]).toEqual([503, '{"message":"httpproxy: zero endpoints currently available"}'])
   })
 
-  test('an answer that breaks off breaks off for the client too', async () => {
+  test("aborts the client's response when the member's response breaks off", async () => {
     const member = await upstream((_request, response) => {
       response.write('half')
       setImmediate(() => response.destroy())
@@ -216,7 +216,7 @@ describe('when a member cannot be had', () => {
     await expect(ask(`${url}/v2/keys/a`)).rejects.toThrow()
   })
 
-  test('a member that takes no bytes is left after --proxy-write-timeout', async () => {
+  test('returns 502 after --proxy-write-timeout when the member does not read the request', async () => {
     const sockets = new Set<import('node:net').Socket>()
     const deaf = createTcpServer((socket) => {
       sockets.add(socket.pause().on('error', () => {}))
@@ -231,15 +231,15 @@ describe('when a member cannot be had', () => {
     expect((await ask(`${url}/v2/keys/a`, { method: 'PUT', body })).status).toBe(502)
   })
 
-  test('a member that is silent is left after --proxy-read-timeout', async () => {
+  test('returns 502 after --proxy-read-timeout when the member does not respond', async () => {
     const member = await upstream(() => {})
     const { url } = await proxyFor([member.url], { readMsMax: 100, responseMsMax: 600_000 })
     expect((await ask(`${url}/v2/keys/a`)).status).toBe(502)
   })
 })
 
-describe('who the members are', () => {
-  test('none yet: 503; then they are asked again within a second or so, and remembered', async () => {
+describe('member list refresh', () => {
+  test('fails requests while no members are known, then retries the lookup and saves the list', async () => {
     const member = await upstream((_request, response) => response.end('here'))
     let answers = 0
     const list: ProxyServerOptions['list'] = async () => {
@@ -254,7 +254,7 @@ describe('who the members are', () => {
     expect(remembered).toEqual([['http://10.0.0.7:2380']])
   })
 
-  test('a change of them is followed, and the peers that were learned are asked from then on', async () => {
+  test('follows a membership change, and queries the newly learned peer URLs afterwards', async () => {
     const [old, young] = [
       await upstream((_, response) => response.end('old')),
       await upstream((_, r) => r.end('young')),
@@ -271,8 +271,8 @@ describe('who the members are', () => {
   })
 })
 
-describe('what the proxy answers itself', () => {
-  test('a read-only one answers 501 to all but GET', async () => {
+describe('responses and limits of the proxy itself', () => {
+  test('a read-only proxy returns 501 for every method except GET', async () => {
     const member = await upstream((_request, response) => response.end('here'))
     const { url } = await proxyFor([member.url], { isReadonly: true })
     for (const method of ['PUT', 'POST', 'DELETE', 'HEAD', 'OPTIONS']) {
@@ -282,7 +282,7 @@ describe('what the proxy answers itself', () => {
     expect((await ask(`${url}/v2/keys/a`)).text).toBe('here')
   })
 
-  test('its endpoints as etcd shows them, and metrics of its own', async () => {
+  test("serves its endpoint list in etcd's format, and its own metrics", async () => {
     const member = await upstream((_request, response) => response.end('here'))
     const { url } = await proxyFor([member.url])
     const shown = await ask(`${url}/v2/config/local/proxy`)
@@ -297,7 +297,7 @@ describe('what the proxy answers itself', () => {
     expect(member.asked).toEqual(['GET /v2/keys/a'])
   })
 
-  test('CORS headers once: those of the member, or its own where the member sends none', async () => {
+  test("passes on the member's CORS headers, and adds its own only if the member sends none", async () => {
     const open = await upstream((_request, response) => {
       response.setHeader('Access-Control-Allow-Origin', 'http://member')
       response.end()
@@ -309,7 +309,7 @@ describe('what the proxy answers itself', () => {
     expect((await ask(second.url)).headers.get('access-control-allow-origin')).toBe('*')
   })
 
-  test('a body beyond the limit is refused, and so are too many bodies', async () => {
+  test('returns 413 for an oversized body, and 503 when the total body buffer limit is exceeded', async () => {
     const member = await upstream((_request, response) => response.end('here'))
     const { url } = await proxyFor([member.url], { limits: { bodyBytesMax: 1000, bodiesBytesMax: 500 } })
     const put = (bytes: number) => ask(`${url}/v2/keys/a`, { method: 'PUT', body: 'x'.repeat(bytes) })
@@ -321,7 +321,7 @@ describe('what the proxy answers itself', () => {
     for (let at = 0; at < 3; at++) expect((await put(500)).status).toBe(200)
   })
 
-  test('of one connection one request at a time is in flight, however many are sent', async () => {
+  test('forwards pipelined requests of one connection one at a time', async () => {
     const held: ServerResponse[] = []
     const member = await upstream((_request, response) => held.push(response))
     const { url } = await proxyFor([member.url], { limits: { connectionsMax: 3 } })
@@ -341,7 +341,7 @@ describe('what the proxy answers itself', () => {
     }
   })
 
-  test('a connection more than there may be is closed', async () => {
+  test('closes a connection that exceeds the connection limit', async () => {
     const { url } = await proxyFor([], { limits: { connectionsMax: 1 } })
     const { port } = new URL(url)
     const first = await RawConnection.open(Number(port))
@@ -351,7 +351,7 @@ describe('what the proxy answers itself', () => {
   })
 })
 
-test('a target of nothing but question marks is told from a watch in no time', async () => {
+test('checking for a watch stays fast for a URL with 15,000 question marks', async () => {
   const member = await upstream((_request, response) => response.end('there'))
   const { url } = await proxyFor([member.url])
   const began = cpuMs()
@@ -360,9 +360,9 @@ test('a target of nothing but question marks is told from a watch in no time', a
   expect(cpuMs() - began).toBeLessThan(1500)
 })
 
-describe('a proxy that stops', () => {
+describe('proxy shutdown', () => {
   test.each(['wait=true', 'quorum=false&wait=1&stream=true'])(
-    'ends watches (%s) at once, and blames no member',
+    'ends watches (%s) immediately without logging a member failure',
     async (query) => {
       const member = await startHttp()
       onTestFinished(() => member.close())
@@ -375,7 +375,7 @@ describe('a proxy that stops', () => {
     },
   )
 
-  test('lets other requests end, and blames no member for what it cuts', async () => {
+  test('lets other requests finish, and logs no member failure for requests that it aborts', async () => {
     const held: ServerResponse[] = []
     const member = await upstream((_request, response) => held.push(response))
     const { url, proxy, lines } = await proxyFor([member.url])
@@ -395,8 +395,8 @@ describe('a proxy that stops', () => {
   })
 })
 
-describe('members that lead nowhere', () => {
-  test('a member that publishes the address of this proxy is named, and answered with 502 at once', async () => {
+describe('members that loop back or hang', () => {
+  test("returns 502 and logs it once when a member advertises the proxy's own address", async () => {
     const port = await freePort()
     const own = `http://127.0.0.1:${port}`
     const { proxy, lines } = await proxyFor([own])
@@ -407,7 +407,7 @@ describe('members that lead nowhere', () => {
     expect(lines.filter((line) => line.includes('leads to this proxy'))).toHaveLength(1)
   })
 
-  test('a member that hangs is left for one that answers; a watch may wait for ever', async () => {
+  test('a read fails over from a hanging member, but watches have no response timeout', async () => {
     const hangs = await upstream(() => {})
     const answers = await upstream((_, response) => response.end('here'))
     const { url } = await proxyFor([hangs.url, answers.url], { responseMsMax: 100 })
@@ -425,7 +425,7 @@ describe('members that lead nowhere', () => {
   })
 })
 
-describe('a member that begins to hang', () => {
+describe('health probes of a member that starts to hang', () => {
   /** A proxy whose first member holds all requests, and whose probes it answers until `hang` is called. */
   async function rig(probed: Handler = () => {}) {
     let isHanging = false
@@ -450,7 +450,7 @@ describe('a member that begins to hang', () => {
     return { url, lines, held, second, hang }
   }
 
-  test('is left without any request, and not returned to', async () => {
+  test('the proxy switches to another member without any client request, and does not switch back', async () => {
     const { url, lines, held, hang } = await rig()
     await hang(0)
     await eventually('it to be left', () => lines.some((line) => line.includes('fails its health checks')))
@@ -461,7 +461,7 @@ describe('a member that begins to hang', () => {
   test.each<[string, Handler]>([
     ['is frozen', () => {}],
     ['is cut off from the others', (_, response) => response.writeHead(503).end()],
-  ])('and %s: watches are cut, reads go on to another, and a write is not sent twice', async (_, probed) => {
+  ])('when the member %s, watches are closed, reads fail over, and writes are not resent', async (_, probed) => {
     const { url, held, second, hang } = await rig(probed)
     const write = ask(`${url}/v2/keys/written`, { method: 'PUT' })
     await eventually('the write to arrive', () => held.length === 1)
@@ -476,7 +476,7 @@ describe('a member that begins to hang', () => {
   })
 })
 
-test('the name under which it is asked has no say in TLS towards a member', async () => {
+test("the client's Host header does not affect the TLS connection to the member", async () => {
   const member = await upstream(({ headers }, response) => response.end(headers.host))
   const port = Number(new URL((await proxyFor([member.url])).url).port)
   for (const host of ['consul.test', 'other.test', '127.0.0.1'])
@@ -484,10 +484,10 @@ test('the name under which it is asked has no say in TLS towards a member', asyn
   expect(member.sockets).toHaveLength(1)
 })
 
-describe('another cluster at the address of a member', () => {
+describe("a different cluster at a member's address", () => {
   const valueAt = async (url, init) => JSON.parse((await ask(`${url}/v2/keys/a`, init)).text).node.value
 
-  test('answers no client while ours is healthy', async () => {
+  test('the proxy does not forward to it while the original cluster is healthy', async () => {
     const [a, b] = [await startOfCluster('ours'), await startOfCluster('ours')]
     const { url } = await proxyFor([a.url, b.url], { failureWaitMs: 0 })
     await valueAt(url)
@@ -506,17 +506,22 @@ describe('another cluster at the address of a member', () => {
     for (const socket of Object.assign(member, changes).sockets) socket.destroy()
   }
 
-  test.for(['GET', 'HEAD', 'PUT'])('is followed after a restore, and a %s does not fail', async (method) => {
-    const a = await startOfCluster('ours')
-    const { url, lines, proxy } = await proxyFor([], { list: async () => listingOf(a, [a.url]) })
-    await proxy.hasMembers
-    a.clusterId = 'restored'
-    expect((await ask(`${url}/v2/keys/a`, { method })).status).toBe(200)
-    expect(await valueAt(url)).toBe('restored')
-    expect(lines.filter((line) => line.startsWith(`following another cluster: it answers at ${GIVEN}`))).toHaveLength(1)
-  })
+  test.for(['GET', 'HEAD', 'PUT'])(
+    'the proxy follows a restored cluster at a configured URL without failing a %s request',
+    async (method) => {
+      const a = await startOfCluster('ours')
+      const { url, lines, proxy } = await proxyFor([], { list: async () => listingOf(a, [a.url]) })
+      await proxy.hasMembers
+      a.clusterId = 'restored'
+      expect((await ask(`${url}/v2/keys/a`, { method })).status).toBe(200)
+      expect(await valueAt(url)).toBe('restored')
+      expect(lines.filter((line) => line.startsWith(`following another cluster: it answers at ${GIVEN}`))).toHaveLength(
+        1,
+      )
+    },
+  )
 
-  test('is not followed at a URL that only the members have named, even while ours is down', async () => {
+  test('the proxy does not follow it at a URL learned from members, even while the original is down', async () => {
     const a = await startOfCluster('one id', { founding: 'ours' })
     const list = async (peerUrl) => {
       if (peerUrl === GIVEN && a.founding !== 'ours') throw new Error('it is down')
@@ -531,7 +536,7 @@ describe('another cluster at the address of a member', () => {
     expect(new Set(a.asked)).toEqual(new Set(['GET /v2/members']))
   })
 
-  test('is not followed at a saved URL after a restart of the proxy', async () => {
+  test('the proxy does not follow it at a saved URL after a restart', async () => {
     const [ours, twin] = [
       await startOfCluster('id', { founding: 'ours' }),
       await startOfCluster('id', { founding: 'twin' }),
@@ -543,7 +548,7 @@ describe('another cluster at the address of a member', () => {
     expect([await valueAt(url), twin.asked]).toEqual(['ours', []])
   })
 
-  test('does not get to say who the members are', async () => {
+  test('the proxy ignores its member list', async () => {
     const [ours, foreign] = [await startOfCluster('ours'), await startOfCluster('foreign')]
     let rounds = 0
     const list = async () => (rounds++ === 0 ? listingOf(ours, [ours.url]) : listingOf(foreign, [foreign.url]))
@@ -553,7 +558,7 @@ describe('another cluster at the address of a member', () => {
   })
 })
 
-test('two proxies whose members advertise each other refuse, and do not ask in a circle', async () => {
+test("returns 502 instead of looping when two proxies are advertised as each other's members", async () => {
   const urls = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`]
   const list = async () => ({ identity: { clusterId: 'ours' }, members: [{ peerURLs: [], clientURLs: urls }] })
   for (const own of urls) await (await proxyFor([], { list })).proxy.listen([new URL(own)])

@@ -1,4 +1,7 @@
-/** A new password for root that was asked for in the data directory: taken on once, and only while it is fresh. */
+/**
+ * Tests a root password reset that is requested through a file in the data directory. The request is applied once, and only while it is
+ * recent.
+ */
 
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
@@ -48,7 +51,7 @@ const taken = () => eventually('the file to be removed', () => !existsSync(join(
 const fits = (password: string) =>
   new Promise((done) => checkPassword(Buffer.from(password), rig.records.user('root')?.hash ?? '', done))
 
-test('root gets it, keeps its roles, and the log tells it once', async () => {
+test("sets the new root password, keeps root's roles, and logs it once", async () => {
   rig.user('root', ['root', 'ops'])
   rig.enable()
   await ask(await formatResetRequest('new', NOW_MS - 1000))
@@ -61,7 +64,7 @@ test('root gets it, keeps its roles, and the log tells it once', async () => {
   ])
 })
 
-test('a root that was lost is made', async () => {
+test('creates the root user if it does not exist', async () => {
   rig.enable()
   await ask(await formatResetRequest('new', NOW_MS))
   begin()
@@ -69,7 +72,7 @@ test('a root that was lost is made', async () => {
   expect(rig.records.user('root')?.roles).toEqual(['root'])
 })
 
-test('it waits for a majority, and says so once', async () => {
+test('waits for a majority before it resets the password, and logs the wait once', async () => {
   isReachable = false
   rig.user('root')
   begin()
@@ -87,7 +90,7 @@ test.each([
   ['from the future', () => formatResetRequest('old', NOW_MS + REQUEST_MS_MAX + 1)],
   ['that is damaged', async () => '{"hash":'],
   ['without a hash', async () => JSON.stringify({ hash: 'plain', askedMs: NOW_MS })],
-])('a request %s is removed, and changes nothing', async (_, text) => {
+])('a reset request %s is removed without changing the password', async (_, text) => {
   rig.user('root')
   await ask(await text())
   begin()

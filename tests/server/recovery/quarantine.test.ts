@@ -1,11 +1,11 @@
-/** Damaged files stay in the data directory, and do not fill it. */
+/** Tests that damaged files are kept in the data directory without filling it. */
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { quarantine } from '../../../src/server/recovery/quarantine.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
-test('the database is moved whole and leaves an empty folder; of more than three the oldest goes', async () => {
+test('moves the database to damaged/, leaves an empty folder, and keeps only the newest three copies', async () => {
   const directory = await scratchDir()
   const database = join(directory, 'db')
   const moved: string[] = []
@@ -23,7 +23,7 @@ test('the database is moved whole and leaves an empty folder; of more than three
   ])
 })
 
-test('where there is nothing, nothing is moved, and an earlier one stays', async () => {
+test('quarantines nothing when the database is missing or empty', async () => {
   const directory = await scratchDir()
   expect(await quarantine(directory, 0)).toBeUndefined()
   expect(await quarantine(directory, 0)).toBeUndefined()

@@ -1,4 +1,4 @@
-/** A member that is alone and finds damage: it stops, or goes on with what can be read, if its owner says so. */
+/** Tests a single member that finds damaged data. It stops, or continues with the readable data if the operator allows that. */
 
 import { cp, mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -55,7 +55,7 @@ function damageLastWrites(dataDir: string): Promise<string> {
   return flipIn(dataDir, 'last segment', 'value 101')
 }
 
-test('one changed bit: it names the file and the way on, and then loses one write of all', async () => {
+test('a flipped bit stops startup and names the file, and --damaged-data=use loses at most one write', async () => {
   const { dataDir, clusterId } = await killed()
   const path = await damageLastWrites(dataDir)
   const before = await fingerprint(dataDir)
@@ -82,7 +82,7 @@ test('one changed bit: it names the file and the way on, and then loses one writ
   expect(again.clusterId).toBe(server.clusterId)
 })
 
-test('a crash while the databases are exchanged is made good at the next start', async () => {
+test('the next start recovers from a crash while the salvaged database was being swapped in', async () => {
   const { dataDir } = await killed()
   await damageLastWrites(dataDir)
   await (await startOn(dataDir, 'use')).stop()
@@ -97,7 +97,7 @@ test('a crash while the databases are exchanged is made good at the next start',
   }
 })
 
-test('a database that is gone is not taken for a first start, unless the owner says so', async () => {
+test('a missing database is not treated as a first start, unless --damaged-data=use is set', async () => {
   const { dataDir, clusterId } = await killed()
   await rm(join(dataDir, 'db'), { recursive: true })
   await expect(startOn(dataDir, 'stop')).rejects.toMatchObject({ code: 'MUSTER_ALREADY_BOOTSTRAPPED' })
@@ -106,7 +106,7 @@ test('a database that is gone is not taken for a first start, unless the owner s
   expect(server.clusterId).not.toBe(clusterId)
 })
 
-test('one of several is not made a cluster of its own by this, but by --force-new-cluster', async () => {
+test('a damaged member of a larger cluster starts alone only if --force-new-cluster is also set', async () => {
   const dataDir = await scratchDir()
   const names = ['default', 'b'].map((name, at) => ({ name, peerUrls: [`http://127.0.0.1:${at + 1}`] }))
   const disk = await Database.open(dataDir)
@@ -119,7 +119,7 @@ test('one of several is not made a cluster of its own by this, but by --force-ne
   expect(await server.client().members.list()).toHaveLength(1)
 })
 
-test(`random damage, ${SEEDS} times from TEST_SEED=${SEED}: all is there, or it says that something is missing; and nothing wrong is served`, async () => {
+test(`random damage (${SEEDS} runs from TEST_SEED=${SEED}) is harmless or reported, and never yields wrong values`, async () => {
   const { dataDir } = await killed()
   for (let seed = SEED; seed < SEED + SEEDS; seed++) {
     const copy = `${dataDir}-${seed}`

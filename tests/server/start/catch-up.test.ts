@@ -1,4 +1,4 @@
-/** When a member begins to serve clients. */
+/** Tests when a member starts to serve clients. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { RequestFailure } from '../../../src/replica/ports.ts'
 import type { Replica } from '../../../src/replica/replica.ts'
@@ -30,7 +30,7 @@ function silentLog() {
   return { warned, log: { debug: nothing, info: nothing, warn, error: nothing } }
 }
 
-test('a read that is refused at once is tried again some time later, and not in the same breath', () => {
+test('a catch-up read that fails immediately is retried after a delay', () => {
   const { state, replica } = stub()
   let served = 0
   onceCaughtUp(replica, silentLog().log, () => served++)
@@ -42,7 +42,7 @@ test('a read that is refused at once is tried again some time later, and not in 
   expect([state.asked, served, vi.getTimerCount()]).toEqual([3, 1, 0])
 })
 
-test('a wait without a majority is explained in the log, and ends when it is cancelled', () => {
+test('logs a warning while waiting for a majority, and stops retrying when cancelled', () => {
   const { state, replica } = stub()
   const { warned, log } = silentLog()
   const waiting = onceCaughtUp(replica, log, () => expect.unreachable())
@@ -55,7 +55,7 @@ test('a wait without a majority is explained in the log, and ends when it is can
   expect(state.asked).toBe(asked)
 })
 
-test('a member that joins has caught up before it votes, and is ready after', () => {
+test('a joining member catches up as a learner, and is ready only once it is a voter', () => {
   const { state, members, replica } = stub()
   const [caughtUp, done] = [vi.fn(), vi.fn()]
   state.refusal = undefined

@@ -1,4 +1,4 @@
-/** Open files are shared out so that what a member needs is left, whatever clients do. */
+/** Tests how the open file limit is divided, so that clients cannot use up the descriptors that the member needs. */
 import { describe, expect, test } from 'vitest'
 import { dnsFilesMax } from '../../../src/agents/dns/server.ts'
 import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
@@ -15,9 +15,9 @@ const wanted = (filesMax: number, more: Partial<FileDemand> = {}): FileDemand =>
   ...more,
 })
 
-describe('open files', () => {
+describe('open file budget', () => {
   test.each([Number.POSITIVE_INFINITY, 1_048_576, 20_000 + 64 + 512 + RESERVED_FILES])(
-    'that are ample (%d) change nothing',
+    'keeps the configured connection limits when the file limit is high enough (%d)',
     (filesMax) => {
       expect(allocateOpenFiles(wanted(filesMax))).toMatchObject({
         ...{ clientConnections: 20_000, metricsConnections: 64, peerConnections: 256 },
@@ -25,7 +25,7 @@ describe('open files', () => {
     },
   )
 
-  test('that are not are never promised twice, and clients get the most of them', () => {
+  test('never exceeds a low file limit, and gives clients the largest share', () => {
     for (let filesMax = 256; filesMax < 20_704; filesMax += 13) {
       for (const peerUrls of [1, 2, 3]) {
         const share = allocateOpenFiles(wanted(filesMax, { peerUrls }))
@@ -40,7 +40,7 @@ describe('open files', () => {
     })
   })
 
-  test('for answering DNS are kept for that', () => {
+  test('reserves file descriptors for the DNS server', () => {
     const { listen, forward } = resolveDnsSettings({ listen: '127.0.0.1,10.0.0.1', forward: '10.0.0.2' })
     const dnsFiles = dnsFilesMax({ listen, forward })
     expect(dnsFiles).toBeGreaterThan(dnsFilesMax({ listen, forward: [] }))
@@ -50,7 +50,7 @@ describe('open files', () => {
     })
   })
 
-  test('that are too few are refused with both numbers', () => {
+  test('rejects a file limit that is too low, naming the actual and the required number', () => {
     expect(() => allocateOpenFiles(wanted(150))).toThrow(
       expect.objectContaining({
         code: 'MUSTER_FEW_OPEN_FILES',
@@ -62,7 +62,7 @@ describe('open files', () => {
     expect(allocateOpenFiles(wanted(192)).clientConnections).toBe(16)
   })
 
-  test('that leave clients much less are warned of, and nothing else is said', () => {
+  test('warns only when the file limit reduces client connections substantially', () => {
     const said = (filesMax: number): readonly string[] => {
       const levels: string[] = []
       const note = (level: string) => (): void => void levels.push(level)
@@ -76,7 +76,7 @@ describe('open files', () => {
     expect(said(1_024)).toEqual(['warn'])
   })
 
-  test('are counted as the system counts them', () => {
+  test('reads the soft open file limit of the process', () => {
     const report = process.report.getReport() as { userLimits?: { open_files?: { soft?: number } } }
     const soft = report.userLimits?.open_files?.soft
     expect(openFilesMax()).toBe(typeof soft === 'number' ? soft : Number.POSITIVE_INFINITY)

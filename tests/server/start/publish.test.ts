@@ -1,4 +1,4 @@
-/** A member makes its name and client URLs known, until the list says so. */
+/** Tests that a member publishes its name and client URLs, and retries until the member list contains them. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { Replica } from '../../../src/replica/replica.ts'
 import { type ReplicaWriteResult, requestFailure } from '../../../src/replica/requests/waiters.ts'
@@ -27,7 +27,7 @@ function stub() {
   return { asked, listed, replica, answer: (given: ReplicaWriteResult) => answer(given) }
 }
 
-test('it writes what the list does not say yet, and again where the write met a condition', () => {
+test('writes the name and client URLs to the member list, and retries a failed write', () => {
   const { asked, replica, answer } = stub()
   publishUntilKnown(replica, ATTRIBUTES)
   const wanted = { kind: 'putMember', id: 'a1', peerUrls: undefined, ...ATTRIBUTES }
@@ -40,7 +40,7 @@ test('it writes what the list does not say yet, and again where the write met a 
   expect(vi.getTimerCount()).toBe(0)
 })
 
-test('it writes nothing where the list says the same, also when a write whose fate was not known was made', () => {
+test('skips the write when the member list already matches, even after a write that timed out', () => {
   const { asked, listed, replica, answer } = stub()
   publishUntilKnown(replica, ATTRIBUTES)
   answer(requestFailure('MUSTER_TIMEOUT'))
@@ -54,7 +54,7 @@ test('it writes nothing where the list says the same, also when a write whose fa
   expect(asked).toHaveLength(2)
 })
 
-test('once it is cancelled it asks no more', () => {
+test('does not retry after it is cancelled', () => {
   const { asked, replica, answer } = stub()
   const publishing = publishUntilKnown(replica, ATTRIBUTES)
   publishing.cancel()

@@ -1,4 +1,7 @@
-/** What a member starts from: its own data, a new cluster, the data of a dead one; and from what it does not start. */
+/**
+ * Tests the state that a member starts from: its own data, a new cluster, or the data of a lost cluster. Also tests the states that it
+ * refuses.
+ */
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { type Entry, EntryKind, type MemberId, type Membership } from '../../../src/raft/types.ts'
@@ -69,7 +72,7 @@ async function diskOf(state: StoredMemberState): Promise<MemoryFiles> {
 
 const alone = (self: MemberId): Membership => ({ voters: [self], learners: [] })
 
-test('an empty directory founds a cluster, and the next start finds the same', async () => {
+test('an empty data directory bootstraps a cluster, and a restart loads the same cluster', async () => {
   const disk = new MemoryFiles()
   const first = await start(disk)
   const again = await start(disk)
@@ -77,7 +80,7 @@ test('an empty directory founds a cluster, and the next start finds the same', a
   expect(again.store.members.list()).toEqual(first.store.members.list())
 })
 
-test('a member that was removed starts as long as its vote may be needed, and no more once it was let go', async () => {
+test('a removed member can start while it is still a learner, but not after it has left the Raft membership', async () => {
   const needed = await diskAfter({ isRemoved: true, membership: (self, b) => ({ voters: [b], learners: [self] }) })
   const { raft } = await start(needed)
   expect(raft.membership.learners).toEqual([raft.identity.memberId])
@@ -87,7 +90,7 @@ test('a member that was removed starts as long as its vote may be needed, and no
   await expect(start(needed, FORCE)).rejects.toMatchObject(refused)
 })
 
-test('of a member of a dead cluster a new one is made, and made only once', async () => {
+test('--force-new-cluster creates a single-member cluster, and has no effect on the next restart', async () => {
   const disk = await diskAfter({})
   const { raft, warned } = await start(disk, FORCE)
   expect(raft.membership).toEqual(alone(raft.identity.memberId))
@@ -97,7 +100,7 @@ test('of a member of a dead cluster a new one is made, and made only once', asyn
   expect(again.warned).toEqual([expect.stringMatching(/changes nothing/)])
 })
 
-test('a copy of the data of a single member is made a cluster of its own, at its own peer URLs', async () => {
+test("--force-new-cluster gives a copy of a single member's data a new cluster id and the new peer URLs", async () => {
   const disk = new MemoryFiles()
   const original = await start(disk)
   const url = 'http://127.0.0.1:9'
@@ -111,7 +114,7 @@ test('a copy of the data of a single member is made a cluster of its own, at its
   expect(moved.store.members.list()).toMatchObject([{ peerURLs: [URL_A] }])
 })
 
-test('the option is meant anew once it was away', async () => {
+test('--force-new-cluster takes effect again after one start without it', async () => {
   const disk = new MemoryFiles()
   const ids: string[] = []
   for (const words of [[], [FORCE], [FORCE], [], [FORCE]])
@@ -121,7 +124,7 @@ test('the option is meant anew once it was away', async () => {
   expect(new Set([founded, forced, anew]).size).toBe(3)
 })
 
-test('one that is alone as far as it has applied, but not when its log is, is made a cluster of its own all the same', async () => {
+test('--force-new-cluster discards an unapplied membership change that would add a voter', async () => {
   const promote = (id: MemberId): Entry => {
     const data = encodeMemberChange({ kind: 'promote', id })
     return makeEntry(2, 1, { kind: EntryKind.membership, data, checksum: crc32(data) })
@@ -132,7 +135,7 @@ test('one that is alone as far as it has applied, but not when its log is, is ma
   expect(warned).toEqual([expect.stringMatching(/^made a new cluster/)])
 })
 
-test('nothing is made of a member that joined and was never sent the data: there is nothing to keep', async () => {
+test('--force-new-cluster fails on a member that joined but never received any data', async () => {
   const { raft, store } = bootstrap([{ name: 'a', peerUrls: [URL_A] }], 'a', 'test', {})
   const newcomer = joiningState('cafe', raft.identity.memberId, store.members.list(), {})
   const disk = await diskOf(newcomer)

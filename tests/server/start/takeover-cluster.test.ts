@@ -1,4 +1,4 @@
-/** A member with the data of etcd ends its wait for the others only when it writes no more promises. */
+/** Tests that a member taking over etcd data stops waiting for the other members only after its Paxos promise writes have finished. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import { readEtcd } from '../../../src/disk/etcd/read-etcd.ts'
@@ -13,7 +13,7 @@ import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { RecordedLog } from '../../support/peer-members.ts'
 
-test('a promise that is being written when the port closes is waited for: the caller writes the same file next', async () => {
+test('aborting the wait lets an in-progress Paxos promise write finish before it returns', async () => {
   const dataDir = await dataDirOf([add(SELF), version('3.4.0')])
   const alone = await readEtcd(dataDir)
   const data = { ...alone, voters: [...alone.voters, 'b2', 'c3'] }

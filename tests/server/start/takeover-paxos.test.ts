@@ -1,4 +1,4 @@
-/** Members of an etcd cluster agree on one founder, whatever is lost, late or killed. */
+/** Tests that the members of an etcd cluster agree on one member to bootstrap from, despite lost messages, delays and crashes. */
 
 import { expect, test } from 'vitest'
 import type {
@@ -67,7 +67,7 @@ function randomFrom(seed: number): () => number {
   }
 }
 
-test('there is one founder, and it has what a majority has', async () => {
+test("members choose at most one bootstrap member, whose log is at least as current as a majority's", async () => {
   let agreed = 0
   for (let seed = 1; seed <= 500; seed += 1) {
     const random = randomFrom(seed)
@@ -94,7 +94,7 @@ test('there is one founder, and it has what a majority has', async () => {
   expect(agreed).toBeGreaterThan(400)
 })
 
-test('a choice of earlier that lacks what etcd acknowledged since is refused', async () => {
+test('rejects an earlier choice whose log lacks writes that etcd has acknowledged since', async () => {
   const cluster = new Cluster(
     [
       [1, 5],

@@ -1,9 +1,9 @@
-/** The pace at which a member unpacks the files that its start left packed. */
+/** Tests the pace at which a member unpacks the files that it left packed at startup. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { unpackInSlices } from '../../../src/server/start/unpacking.ts'
 import { Keyspace } from '../../../src/store/tree/keyspace.ts'
 
-test('the first clients go before the first slice, and further slices follow quickly', () => {
+test('delays the first unpacking slice to serve clients first, then runs the remaining slices quickly', () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const tree = new Keyspace(0)

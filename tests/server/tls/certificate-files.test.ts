@@ -1,4 +1,4 @@
-/** Certificates are read again when their files change; what cannot be used is named once and does no harm. */
+/** Tests that certificates are reloaded when their files change. Unusable files are logged once, and the old certificates stay in use. */
 import { mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -33,7 +33,7 @@ function serialOf({ serial }: TestPair): string {
   return serial.toString('hex')
 }
 
-test('a new pair is taken, with a line that says until when it is good', async () => {
+test('reloads a new certificate and key, and logs the change', async () => {
   const folder = await scratchDir()
   const { files, log, changes, serial } = await open(await writePair(folder, authority.issue()))
   const next = authority.issue()
@@ -50,7 +50,7 @@ test('a new pair is taken, with a line that says until when it is good', async (
   })
 })
 
-test('nobody has to ask: files are looked at by themselves', async () => {
+test('polls the certificate files automatically', async () => {
   const folder = await scratchDir()
   const { serial } = await open(await writePair(folder, authority.issue()))
   const next = authority.issue()
@@ -58,7 +58,7 @@ test('nobody has to ask: files are looked at by themselves', async () => {
   await eventually('the new pair', () => serial() === serialOf(next))
 })
 
-test('a folder that is swapped by a link, as Kubernetes does it, is seen', async () => {
+test('detects a directory that is swapped through a symlink, as in Kubernetes', async () => {
   const folder = await scratchDir()
   for (const name of ['one', 'two']) await mkdir(join(folder, name))
   await writePair(join(folder, 'one'), authority.issue())
@@ -74,7 +74,7 @@ test('a folder that is swapped by a link, as Kubernetes does it, is seen', async
   expect(serial()).toBe(serialOf(next))
 })
 
-test('files that are only touched change nothing and are worth no line', async () => {
+test('does not reload or log when files are rewritten with the same content', async () => {
   const folder = await scratchDir()
   const pair = authority.issue()
   const { files, log, changes } = await open(await writePair(folder, pair))
@@ -84,7 +84,7 @@ test('files that are only touched change nothing and are worth no line', async (
   expect(log.lines).toEqual([])
 })
 
-test('authorities and revocation lists are read again as well', async () => {
+test('also reloads CA files and revocation lists', async () => {
   const folder = await scratchDir()
   const side = await authority.writeSide(folder)
   const crlFile = join(folder, 'crl.pem')
@@ -98,7 +98,7 @@ test('authorities and revocation lists are read again as well', async () => {
   expect(changes()).toBe(2)
 })
 
-describe('what cannot be used', () => {
+describe('an unusable replacement certificate', () => {
   test.for([
     [
       'is half written',
@@ -111,7 +111,7 @@ describe('what cannot be used', () => {
       /is not the key of the certificate/,
     ],
     ['is gone', (folder: string) => rm(join(folder, 'key.pem')), /does not exist/],
-  ] as const)('keeps the old pair when it %s, and is named in one line', async ([_what, spoil, reason]) => {
+  ] as const)('keeps the old key pair and logs one error when the new one %s', async ([_what, spoil, reason]) => {
     const folder = await scratchDir()
     const first = authority.issue()
     const next = authority.issue()
@@ -128,7 +128,7 @@ describe('what cannot be used', () => {
     expect(serial()).toBe(serialOf(next))
   })
 
-  test('is worth no line when it is in order at the next look: a pair is replaced one file after the other', async () => {
+  test('logs no error when the certificate and key are replaced one after the other between polls', async () => {
     const folder = await scratchDir()
     const next = authority.issue()
     const { files, log, serial } = await open(await writePair(folder, authority.issue()))
@@ -140,7 +140,7 @@ describe('what cannot be used', () => {
     expect(log.reasons('error')).toEqual([])
   })
 
-  test('is an expired certificate in the place of one that is good', async () => {
+  test('an expired certificate does not replace a valid one', async () => {
     const folder = await scratchDir()
     const first = authority.issue()
     const { files, log, serial } = await open(await writePair(folder, first))
@@ -153,7 +153,7 @@ describe('what cannot be used', () => {
   })
 })
 
-test('a certificate whose time has not come is used when it comes, without another change', async () => {
+test('a not-yet-valid certificate is loaded once it becomes valid, without another file change', async () => {
   let nowMs = Date.now()
   const folder = await scratchDir()
   const first = authority.issue()
@@ -168,14 +168,14 @@ test('a certificate whose time has not come is used when it comes, without anoth
   expect(serial()).toBe(serialOf(next))
 })
 
-test('a certificate that has expired at the start is used all the same, with a line', async () => {
+test('an expired certificate is used at startup, with a warning', async () => {
   const pair = authority.issue({ validToMs: -60_000 })
   const { log, serial } = await open(await writePair(await scratchDir(), pair))
   expect(serial()).toBe(serialOf(pair))
   expect(log.reasons('warn')).toEqual([expect.stringMatching(/cert\.pem \(--cert-file\) has expired at /)])
 })
 
-test('the end of a certificate in use is told once, when it comes', async () => {
+test('warns once when the certificate in use expires', async () => {
   let nowMs = Date.now()
   const { files, log } = await open(await writePair(await scratchDir(), authority.issue()), () => nowMs)
   await files.checkNow()
@@ -185,7 +185,7 @@ test('the end of a certificate in use is told once, when it comes', async () => 
   expect(log.reasons('warn')).toEqual([expect.stringMatching(/has expired at /)])
 })
 
-test('a certificate that is not valid yet is named', async () => {
+test('warns at startup about a certificate that is not valid yet', async () => {
   const { log } = await open(await writePair(await scratchDir(), authority.issue({ validFromMs: HOUR_MS })))
   expect(log.reasons('warn')).toEqual([expect.stringMatching(/is not valid before /)])
 })

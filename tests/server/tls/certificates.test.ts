@@ -1,4 +1,4 @@
-/** What is wrong with a file of certificates is said in one sentence that names it. */
+/** Tests reading certificate files. Each problem is reported in one sentence that names the file. */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { chmod, mkdir, writeFile } from 'node:fs/promises'
@@ -32,7 +32,7 @@ async function refusal(settings: TlsConfig): Promise<string> {
   return 'nothing'
 }
 
-test('a pair, an authority and a list become a context', async () => {
+test('loads a certificate, key, CA and revocation list into TLS options', async () => {
   const folder = await scratchDir()
   const settings = { ...(await settingsIn(folder)), crlFile: join(folder, 'crl.pem') }
   await writeFile(settings.crlFile, authority.revocations([other]))
@@ -41,7 +41,7 @@ test('a pair, an authority and a list become a context', async () => {
   expect(material.options.ca).toHaveLength(1)
 })
 
-test('a list in DER is understood', async () => {
+test('accepts a revocation list in DER format', async () => {
   const folder = await scratchDir()
   const settings = { ...(await settingsIn(folder)), crlFile: join(folder, 'crl.der') }
   await writeFile(settings.crlFile, authority.revocationsDer([other]))
@@ -57,8 +57,8 @@ test('a chain keeps its order, and certificate and key may share a file', async 
   expect(String(material.options.cert).match(/BEGIN CERTIFICATE/g)).toHaveLength(2)
 })
 
-describe('files as people have them', () => {
-  test('a chain in any order: whose key this is leads, and each is followed by who signed it', async () => {
+describe('common variations of certificate files', () => {
+  test('reorders a chain so that the leaf comes first and each certificate is followed by its issuer', async () => {
     const folder = await scratchDir()
     const middle = new TestAuthority('middle', authority)
     const own = middle.issue()
@@ -70,7 +70,7 @@ describe('files as people have them', () => {
     expect(options.cert).toBe([own.cert, middle.cert, authority.cert].join('\n'))
   })
 
-  test('a bundle of authorities with one that is cut off: the others count, and a line names the file', async () => {
+  test('skips a truncated certificate in a CA bundle, with a warning that names the file', async () => {
     const folder = await scratchDir()
     const settings = await settingsIn(folder)
     for (const [text, number] of [
@@ -99,7 +99,7 @@ describe('files as people have them', () => {
     ['a byte-order mark', `\ufeff${pair.cert}`, `\ufeff${pair.key}`],
     ['UTF-16', Buffer.from(`\ufeff${pair.cert}`, 'utf16le'), Buffer.from(`\ufeff${pair.key}`, 'utf16le')],
     ['a name in Latin-1 before it', Buffer.from(`subject=J\xfcrgen\n${pair.cert}`, 'latin1'), pair.key],
-  ])('%s', async (_what, cert, privateKey) => {
+  ])('accepts PEM files with %s', async (_what, cert, privateKey) => {
     const folder = await scratchDir()
     const files = { certFile: join(folder, 'cert.pem'), keyFile: join(folder, 'key.pem') }
     await writeFile(files.certFile, cert)
@@ -110,7 +110,7 @@ describe('files as people have them', () => {
   })
 })
 
-describe('one sentence names the file, the flag and the reason when', () => {
+describe('errors for unusable TLS files', () => {
   test.for([
     ['the certificate does not exist', 'cert.pem', undefined, '(--cert-file) does not exist'],
     ['the key does not exist', 'key.pem', undefined, '(--key-file) does not exist'],
@@ -167,7 +167,7 @@ describe('one sentence names the file, the flag and the reason when', () => {
       '(--key-file) is encrypted, and there is nobody to ask for the passphrase: decrypt it',
     ],
     ['the authority is no PEM', 'ca.pem', pair.key, '(--trusted-ca-file) holds no certificate in PEM'],
-  ] as const)('%s', async ([_what, name, content, reason]) => {
+  ] as const)('names the file, the flag and the reason when %s', async ([_what, name, content, reason]) => {
     const folder = await scratchDir()
     const settings = await settingsIn(folder)
     if (content !== undefined) await writeFile(join(folder, name), content)
@@ -176,7 +176,7 @@ describe('one sentence names the file, the flag and the reason when', () => {
     expect(await refusal({ ...settings, ...missing })).toBe(`${path} ${reason}`)
   })
 
-  test('the key is that of another certificate', async () => {
+  test('reports a key that does not match the certificate', async () => {
     const folder = await scratchDir()
     const { certFile, keyFile } = await writePair(folder, { cert: pair.cert, key: other.key })
     expect(await refusal({ ...NO_TLS, certFile, keyFile })).toBe(
@@ -184,7 +184,7 @@ describe('one sentence names the file, the flag and the reason when', () => {
     )
   })
 
-  test('the list is none', async () => {
+  test('reports a CRL file that is damaged or holds no revocation list', async () => {
     const folder = await scratchDir()
     const settings = { ...(await settingsIn(folder)), crlFile: join(folder, 'crl.pem') }
     await writeFile(settings.crlFile, pair.cert)
@@ -197,21 +197,21 @@ describe('one sentence names the file, the flag and the reason when', () => {
     )
   })
 
-  test('a folder stands where a file should', async () => {
+  test('reports a path that is a directory', async () => {
     const folder = await scratchDir()
     const settings = await settingsIn(folder)
     await mkdir(join(folder, 'sub'))
     expect(await refusal({ ...settings, certFile: join(folder, 'sub') })).toMatch(/is not a regular file$/)
   })
 
-  test('a file is longer than any is', async () => {
+  test('reports a file larger than 16 MiB', async () => {
     const folder = await scratchDir()
     const settings = await settingsIn(folder)
     await writeFile(settings.trustedCaFile, Buffer.alloc(16 * 1024 * 1024 + 1, 0x20))
     expect(await refusal(settings)).toMatch(/is larger than 16777216 bytes; is it the right file\?$/)
   })
 
-  test('this user may not read it', async () => {
+  test('reports a file that the user has no permission to read', async () => {
     const folder = await scratchDir()
     const settings = await settingsIn(folder)
     await chmod(settings.keyFile, 0)
@@ -220,13 +220,13 @@ describe('one sentence names the file, the flag and the reason when', () => {
     )
   })
 
-  test('a peer flag is meant', async () => {
+  test('names the --peer- flag for a peer certificate file', async () => {
     const settings = { ...NO_TLS, certFile: '/no/such/cert.pem', keyFile: '/no/such/key.pem' }
     await expect(readMaterial('peer', settings)).rejects.toThrow('/no/such/cert.pem (--peer-cert-file) does not exist')
   })
 })
 
-test('cipher suites go by the names of Go, and unknown ones are refused', async () => {
+test("accepts Go's cipher suite names and rejects unknown ones", async () => {
   const settings = await settingsIn(await scratchDir())
   const suites = ['TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256', 'TLS_AES_128_GCM_SHA256']
   const material = await readMaterial('client', { ...settings, cipherSuites: suites })
@@ -237,7 +237,7 @@ test('cipher suites go by the names of Go, and unknown ones are refused', async 
   })
 })
 
-test('a stamp changes with a file, and is the same while nobody touches it', async () => {
+test('the file stamp changes when a file changes, and is stable otherwise', async () => {
   const { certFile } = await settingsIn(await scratchDir())
   const files = [
     { flag: '--cert-file', path: certFile },

@@ -1,4 +1,4 @@
-/** Where the first message of a TLS client ends. */
+/** Tests detecting the end of a TLS ClientHello. */
 
 import { PassThrough } from 'node:stream'
 import fc from 'fast-check'
@@ -19,7 +19,7 @@ function records(bytes: number, piece: number): Buffer {
   return Buffer.concat(parts)
 }
 
-test('it is whole at its last byte and not before, in however many records', () => {
+test('a ClientHello is complete exactly at its last byte, however many records it spans', () => {
   fc.assert(
     fc.property(fc.nat(300), fc.integer({ min: 1, max: 400 }), (bytes, piece) => {
       const all = records(bytes, piece)
@@ -30,17 +30,17 @@ test('it is whole at its last byte and not before, in however many records', () 
   )
 })
 
-test('what follows it does not matter', () => {
+test('ignores bytes after a complete ClientHello', () => {
   expect(isClientHelloComplete(Buffer.concat([records(10, 100), Buffer.from([23, 3, 3])]))).toBe(true)
 })
 
-test('what is none is not waited for', () => {
+test('does not wait for more bytes when the input is not a valid ClientHello', () => {
   expect(isClientHelloComplete(Buffer.from('GET '))).toBe(true)
   expect(isClientHelloComplete(Buffer.from([22, 3, 1, 0, 0]))).toBe(true)
   expect(isClientHelloComplete(Buffer.concat([records(300, 100).subarray(0, 105), Buffer.from('x')]))).toBe(true)
 })
 
-test('however small its records are, a look at them is cheap: who sends them may ask for thousands', () => {
+test('repeatedly checking a ClientHello split into one-byte records stays cheap', () => {
   const all = records(2720, 1)
   const began = cpuMs()
   const answers = new Set()
@@ -49,7 +49,7 @@ test('however small its records are, a look at them is cheap: who sends them may
   expect([...answers]).toEqual([false])
 })
 
-test('it is put back in pieces below 1 KiB, since a larger one would cost its connection 16 KiB', async () => {
+test('pushes the ClientHello back onto the socket in chunks under 1 KiB, to avoid a 16 KiB buffer', async () => {
   const [socket, hello] = [new PassThrough(), records(2500, 16_384)]
   socket.write(hello)
   const putBack = await new Promise((whole) => waitForClientHello(socket, whole))

@@ -1,4 +1,4 @@
-/** Who may connect, who may not, what each is told, and the bounds of it all. */
+/** Tests TLS handshakes: which clients may connect, the reason logged for each refusal, and the limits. */
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
@@ -64,21 +64,21 @@ async function lastReason({ log }: Rig): Promise<unknown> {
   return log.reasons('warn').at(-1)
 }
 
-test('a client that trusts the authority is served, over TLS 1.2 and 1.3 alike', async () => {
+test('serves a client that trusts the CA over both TLS 1.2 and 1.3', async () => {
   const { port, log } = await served()
   expect(await visit(port, { ca })).toMatchObject({ body: 'hello', error: undefined })
   expect(await visit(port, { ca, maxVersion: 'TLSv1.2' })).toMatchObject({ body: 'hello', error: undefined })
   expect(log.lines).toEqual([])
 })
 
-test('a client too old for TLS 1.2 is refused', async () => {
+test('refuses a client that supports only versions below TLS 1.2', async () => {
   const rig = await served()
   const old = { ca, minVersion: 'TLSv1', maxVersion: 'TLSv1.1', ciphers: 'DEFAULT@SECLEVEL=0' } as const
   expect((await visit(rig.port, old)).error).toBeDefined()
   expect(await lastReason(rig)).toBe('it is too old for TLS 1.2')
 })
 
-test('a client cannot begin a second handshake on its connection', async () => {
+test('refuses TLS renegotiation by a client', async () => {
   const { port } = await served()
   const socket = connectTls({ port, host: '127.0.0.1', ca, maxVersion: 'TLSv1.2' })
   onTestFinished(() => void socket.destroy())
@@ -92,14 +92,14 @@ test('a client cannot begin a second handshake on its connection', async () => {
   expect(renegotiated).toBe(false)
 })
 
-test('a client that speaks HTTP/2 alone is refused, and one that speaks both is served', async () => {
+test('refuses a client that offers only HTTP/2, and serves one that also offers HTTP/1.1', async () => {
   const rig = await served()
   expect(await visit(rig.port, { ca, ALPNProtocols: ['h2', 'http/1.1'] })).toMatchObject({ body: 'hello' })
   expect((await visit(rig.port, { ca, ALPNProtocols: ['h2'] })).error).toBeDefined()
   expect(await lastReason(rig)).toBe('it offers HTTP/2 alone')
 })
 
-test('only the cipher suites that are named are spoken', async () => {
+test('negotiates only the configured cipher suites', async () => {
   const rig = await served({ cipherSuites: ['TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384'] })
   const tls12 = { ca, maxVersion: 'TLSv1.2' } as const
   expect(await visit(rig.port, tls12)).toMatchObject({ body: 'hello' })
@@ -107,7 +107,7 @@ test('only the cipher suites that are named are spoken', async () => {
   expect(await lastReason(rig)).toBe('the two have no cipher suite in common')
 })
 
-test('a new pair serves new connections while those that stand go on', async () => {
+test('a reloaded certificate applies to new connections, and existing connections stay open', async () => {
   const { port, folder, side } = await served()
   const standing = connectTls({ port, host: '127.0.0.1', ca })
   onTestFinished(() => void standing.destroy())
@@ -144,7 +144,7 @@ describe('with --client-cert-auth', () => {
     ['one that has expired', pairOf({ validToMs: -60_000 }), 'its certificate has expired'],
     ['one that is not valid yet', pairOf({ validFromMs: 60_000 }), 'its certificate is not valid yet'],
   ] as const)(
-    'a client with %s is refused, with one line that names its address and the reason',
+    'refuses a client and logs its address and the reason when its certificate is: %s',
     async ([, pair, reason]) => {
       for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
         const rig = await strict()
@@ -161,13 +161,13 @@ describe('with --client-cert-auth', () => {
     },
   )
 
-  test('an authority alone asks for certificates too, as in etcd 3.4', async () => {
+  test('a trusted CA alone also requires client certificates, as in etcd 3.4', async () => {
     const { port } = await strict({ clientCertAuth: false })
     expect(await visit(port, { ca })).toMatchObject({ body: '' })
     expect(await visit(port, { ca, ...pairOf() })).toMatchObject({ body: 'hello' })
   })
 
-  test('a certificate that was revoked is refused, from the moment that the list says so', async () => {
+  test('refuses a revoked certificate as soon as the revocation list is reloaded', async () => {
     const folder = await scratchDir()
     const crlFile = join(folder, 'crl.pem')
     await writeFile(crlFile, authority.revocations([]))
@@ -182,7 +182,7 @@ describe('with --client-cert-auth', () => {
     expect(await visit(rig.port, { ca, cert: good.cert, key: good.key })).toMatchObject({ body: 'hello' })
   })
 
-  test('a list of an intermediate authority alone is enough, as in etcd', async () => {
+  test('a revocation list from only the intermediate CA is enforced, as in etcd', async () => {
     const middle = new TestAuthority('middle', authority)
     const folder = await scratchDir()
     const crlFile = join(folder, 'crl.pem')
@@ -210,7 +210,7 @@ describe('with --client-cert-auth', () => {
     expect(await come(bad)).toMatchObject({ body: '' })
   })
 
-  test('who was revoked by such a list cannot come back with the session of the refused connection', async () => {
+  test('a client revoked by an intermediate CA cannot resume the session of its refused connection', async () => {
     const middle = new TestAuthority('middle', authority)
     const crlFile = join(await scratchDir(), 'crl.pem')
     const bad = middle.issue()
@@ -229,7 +229,7 @@ describe('with --client-cert-auth', () => {
     }
   })
 
-  test('such a list covers whom a member dials as well', async () => {
+  test("an intermediate CA's revocation list also applies to outgoing peer connections", async () => {
     const middle = new TestAuthority('middle', authority)
     const folder = await scratchDir()
     const crlFile = join(folder, 'crl.pem')
@@ -246,7 +246,7 @@ describe('with --client-cert-auth', () => {
     }
   })
 
-  test('a session from before a change of the authorities is not resumed after it', async () => {
+  test('a session from before a CA change cannot be resumed after it', async () => {
     const rig = await strict()
     const pair = pairOf()
     let session: Buffer | undefined
@@ -266,7 +266,7 @@ describe('with --client-cert-auth', () => {
     expect(await visit(rig.port, { ca, ...pair, session })).toMatchObject({ body: '' })
   })
 
-  test('an expired list lets nobody in, and the line says why', async () => {
+  test('an expired revocation list refuses all clients, and the log gives the reason', async () => {
     const crlFile = join(await scratchDir(), 'crl.pem')
     await writeFile(crlFile, authority.revocations([], -60_000))
     const rig = await strict({ crlFile })
@@ -274,7 +274,7 @@ describe('with --client-cert-auth', () => {
     expect(await lastReason(rig)).toMatch(/^the revocation list of this member has expired/)
   })
 
-  test('only certificates for the allowed host name are let in', async () => {
+  test('accepts only certificates for the allowed host name', async () => {
     const rig = await strict({ allowedHostname: 'a.good.example' })
     expect(await visit(rig.port, { ca, ...pairOf({ hosts: ['a.good.example'] }) })).toMatchObject({ body: 'hello' })
     expect(await visit(rig.port, { ca, ...pairOf({ hosts: ['*.good.example'] }) })).toMatchObject({ body: 'hello' })
@@ -284,7 +284,7 @@ describe('with --client-cert-auth', () => {
     )
   })
 
-  test('only certificates with the allowed common name are let in', async () => {
+  test('accepts only certificates with the allowed common name', async () => {
     const rig = await strict({ allowedCn: 'member' }, { role: 'peer' })
     expect(await visit(rig.port, { ca, ...pairOf() })).toMatchObject({ body: 'hello' })
     expect(await visit(rig.port, { ca, ...pairOf({ cn: 'visitor' }) })).toMatchObject({ body: '' })
@@ -293,14 +293,14 @@ describe('with --client-cert-auth', () => {
     )
   })
 
-  test('a common name and a host name to be allowed exclude each other', async () => {
+  test('an allowed common name and an allowed host name are mutually exclusive', async () => {
     await expect(strict({ allowedCn: 'a', allowedHostname: 'b' }, { role: 'peer' })).rejects.toThrow(
       '--peer-cert-allowed-cn and --peer-cert-allowed-hostname exclude each other',
     )
   })
 })
 
-describe('whoever dials', () => {
+describe('outgoing TLS connections', () => {
   test.for([
     ['another authority', { issuer: stranger, leaf: {} }, 'its certificate is signed by a CA that is not trusted here'],
     [
@@ -318,17 +318,20 @@ describe('whoever dials', () => {
       { issuer: authority, leaf: { cn: 'visitor' } },
       'its certificate is not allowed: its common name is "visitor" and has to be "member"',
     ],
-  ] as const)('a server with %s hears no request, and the reason can be told', async ([, { issuer, leaf }, reason]) => {
-    const { certFile, keyFile } = await writePair(await scratchDir(), issuer.issue(leaf))
-    const { side: server } = await openRig({ certFile, keyFile })
-    const files = await authority.writeSide(await scratchDir())
-    const { side } = await openRig({ ...files, allowedCn: 'member' }, { role: 'peer' })
-    const socket = connectTls({ port: await serve(server), host: '127.0.0.1', ...side.connectOptions() })
-    const [error] = (await once(socket, 'error')) as [Error]
-    expect(side.explain(error)).toEqual(typeof reason === 'string' ? reason : expect.stringMatching(reason))
-  })
+  ] as const)(
+    'the handshake fails with a specific reason for a server with %s',
+    async ([, { issuer, leaf }, reason]) => {
+      const { certFile, keyFile } = await writePair(await scratchDir(), issuer.issue(leaf))
+      const { side: server } = await openRig({ certFile, keyFile })
+      const files = await authority.writeSide(await scratchDir())
+      const { side } = await openRig({ ...files, allowedCn: 'member' }, { role: 'peer' })
+      const socket = connectTls({ port: await serve(server), host: '127.0.0.1', ...side.connectOptions() })
+      const [error] = (await once(socket, 'error')) as [Error]
+      expect(side.explain(error)).toEqual(typeof reason === 'string' ? reason : expect.stringMatching(reason))
+    },
+  )
 
-  test('a port that does not speak TLS is told apart from one that cannot be reached', async () => {
+  test('distinguishes a non-TLS port from an unreachable one', async () => {
     const files = await authority.writeSide(await scratchDir())
     const { side } = await openRig(files, { role: 'peer' })
     expect(side.explain(Object.assign(new Error('no'), { code: 'ECONNREFUSED' }))).toBeUndefined()
@@ -337,7 +340,7 @@ describe('whoever dials', () => {
     )
   })
 
-  test('uses the certificates of the moment', async () => {
+  test('new connections use the reloaded certificates', async () => {
     const folder = await scratchDir()
     const files = await authority.writeSide(folder)
     const { side } = await openRig(files, { role: 'peer' })
@@ -349,11 +352,11 @@ describe('whoever dials', () => {
   })
 })
 
-describe('what is no TLS', () => {
+describe('non-TLS traffic on a TLS port', () => {
   test.for([
     ['plain HTTP', 'GET / HTTP/1.1\r\nHost: a\r\n\r\n', 'it sent plain HTTP to a TLS port'],
     ['garbage', 'x'.repeat(100), 'it does not speak TLS'],
-  ] as const)('%s is closed without a word', async ([, bytes, reason]) => {
+  ] as const)('closes a connection that sends %s, without a response', async ([, bytes, reason]) => {
     const rig = await served()
     const socket = plainSocket(rig.port)
     const heard: Buffer[] = []
@@ -364,7 +367,7 @@ describe('what is no TLS', () => {
     expect(await lastReason(rig)).toBe(reason)
   })
 
-  test('a scan that hangs up at once is worth no line', async () => {
+  test('does not log a port scan that disconnects immediately', async () => {
     const rig = await served()
     const socket = plainSocket(rig.port)
     await once(socket, 'connect')
@@ -375,15 +378,15 @@ describe('what is no TLS', () => {
   })
 })
 
-describe('bounds', () => {
-  test('a handshake that is not done in time is closed', async () => {
+describe('handshake limits', () => {
+  test('closes a connection that sends nothing before the handshake timeout', async () => {
     const rig = await served({}, { limits: { handshakeMsMax: 50 } })
     const socket = plainSocket(rig.port)
     await once(socket, 'close')
     expect(await lastReason(rig)).toBe('the handshake timed out')
   })
 
-  test('a first message that is not whole in time is closed', async () => {
+  test('closes a connection whose ClientHello is incomplete at the timeout', async () => {
     const rig = await served({}, { limits: { handshakeMsMax: 50 } })
     const socket = plainSocket(rig.port)
     socket.write((await clientHello()).subarray(0, 50))
@@ -391,7 +394,7 @@ describe('bounds', () => {
     expect(await lastReason(rig)).toBe('the handshake timed out')
   })
 
-  test('a handshake that stops after the first message is closed', async () => {
+  test('closes a handshake that stalls after the ClientHello', async () => {
     const rig = await served({}, { limits: { handshakeMsMax: 50 } })
     const socket = plainSocket(rig.port)
     socket.write(await clientHello())
@@ -400,7 +403,7 @@ describe('bounds', () => {
     expect(await lastReason(rig)).toBe('the handshake timed out')
   })
 
-  test('of too many handshakes the oldest is closed, and those who mean it are served', async () => {
+  test('closes the oldest pending handshake at the limit, so new clients are still served', async () => {
     const rig = await served({}, { limits: { handshakesMax: 3 } })
     const idle: Socket[] = []
     for (let count = 0; count < 3; count++) {
@@ -419,7 +422,7 @@ describe('bounds', () => {
     expect(idle.map((socket) => socket.closed)).toEqual([true, false, false])
   })
 
-  test('connections that stand are no handshakes, and neither are those that hung up', async () => {
+  test('established and closed connections do not count toward the pending handshake limit', async () => {
     const rig = await served({}, { limits: { handshakesMax: 2 } })
     const standing: TLSSocket[] = []
     for (let count = 0; count < 5; count++) {
@@ -483,15 +486,15 @@ describe('bounds', () => {
     return Math.max(...answeredIn.values())
   }
 
-  test('of many clients that come at once a few are attended to in each turn of the loop', async () => {
+  test('spreads the handshakes of many simultaneous clients over several event loop passes', async () => {
     expect(await worstTurn(30, false)).toBeLessThan(10)
   })
 
-  test('so are those that connected long before and begin to speak all at once', async () => {
+  test('also spreads out handshakes when already connected clients all send a ClientHello at once', async () => {
     expect(await worstTurn(30, true)).toBeLessThan(10)
   })
 
-  test('a first message that comes in pieces is waited for, and what is more than one is not lost', async () => {
+  test('completes a handshake whose bytes arrive in small chunks', async () => {
     const rig = await served()
     const proxy = createServer((from) => {
       const to = connect({ port: rig.port, host: '127.0.0.1', noDelay: true })
@@ -516,7 +519,7 @@ describe('bounds', () => {
     expect(await visit(port, { ca, maxVersion: 'TLSv1.2' })).toMatchObject({ body: 'hello' })
   })
 
-  test('a client that resets its connection before its turn harms nobody', async () => {
+  test('keeps serving after clients reset their connections while queued for a handshake', async () => {
     const rig = await served()
     const hello = await clientHello()
     for (const bytes of [hello, hello.subarray(0, 50), Buffer.alloc(0)]) {
@@ -528,7 +531,7 @@ describe('bounds', () => {
     }
   })
 
-  test('half a first message and the end is an end', async () => {
+  test('closes silently when a client disconnects in the middle of its ClientHello', async () => {
     const rig = await served()
     const socket = plainSocket(rig.port)
     socket.end((await clientHello()).subarray(0, 50))
@@ -536,7 +539,7 @@ describe('bounds', () => {
     expect(rig.log.lines).toEqual([])
   })
 
-  test('a server that closes does not wait for handshakes', async () => {
+  test('closing the server does not wait for pending handshakes', async () => {
     const { side } = await served({}, { limits: { handshakeMsMax: NEVER_MS } })
     const server = side.createServer({}, (_request, response) => response.end())
     server.listen(0, '127.0.0.1')
@@ -549,7 +552,7 @@ describe('bounds', () => {
     await closed
   })
 
-  test('a flood of strangers fills no log', () => {
+  test('rate-limits the log during a flood of refused handshakes', () => {
     const lines: { readonly leftOut?: number }[] = []
     const log = { info() {}, error() {}, warn: (fields: object) => void lines.push(fields) }
     let nowMs = 0

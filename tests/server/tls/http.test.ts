@@ -1,4 +1,4 @@
-/** The client API over TLS: the same server, http and https side by side. */
+/** Tests the client API over TLS, with one server that serves both http and https. */
 
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
@@ -89,7 +89,7 @@ test('a key written over https is read over http', async () => {
   expect(await plain.ask(requestText('GET', '/v2/keys/a'), /\}\n?$/)).toContain('"value":"1"')
 })
 
-test('a connection is kept between requests, and a stream of events flows', async () => {
+test('keep-alive requests and a streaming watch work over TLS', async () => {
   const { httpsPort } = await startApi()
   const watcher = await Talk.secure(httpsPort)
   await watcher.ask(requestText('GET', '/v2/keys/a?wait=true&stream=true'), /^HTTP\/1\.1 200[\s\S]*\r\n\r\n/)
@@ -100,14 +100,14 @@ test('a connection is kept between requests, and a stream of events flows', asyn
   await eventually('three events', () => watcher.heard.match(/"action":"set"/g)?.length === 3)
 })
 
-test('TLS at a plain port is answered with 400', async () => {
+test('a plain HTTP port responds to a TLS handshake with 400', async () => {
   const { httpPort } = await startApi()
   const talk = new Talk(connect({ port: httpPort, host: '127.0.0.1' }))
   const hello = '\x16\x03\x01\x00\x05\x01\x00\x00\x01\x03'
   expect(await talk.ask(hello, /\r\n\r\n/)).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/)
 })
 
-test('plain HTTP at a TLS port hears nothing', async () => {
+test('a TLS port closes a plain HTTP connection without a response', async () => {
   const { httpsPort } = await startApi()
   const talk = new Talk(connect({ port: httpsPort, host: '127.0.0.1' }))
   talk.socket.write(requestText('GET', '/version'))
@@ -115,13 +115,13 @@ test('plain HTTP at a TLS port hears nothing', async () => {
   expect(talk.heard).toBe('')
 })
 
-test('bytes that are no HTTP, inside of TLS, are answered with 400', async () => {
+test('responds with 400 to non-HTTP bytes inside TLS', async () => {
   const { httpsPort } = await startApi()
   const talk = await Talk.secure(httpsPort)
   expect(await talk.ask('hello\r\n\r\n', /\r\n\r\n/)).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/)
 })
 
-test('a request that has to be read twice is served where certificates are checked, too', async () => {
+test('a request with a non-ASCII path, which is parsed twice, gets a response under client certificate auth', async () => {
   const folder = await scratchDir()
   const { trustedCaFile } = await authority.writeSide(folder)
   const { httpsPort, member } = await startApi({ trustedCaFile, clientCertAuth: true, allowedHostname: 'localhost' })
@@ -131,7 +131,7 @@ test('a request that has to be read twice is served where certificates are check
   expect(member.holds).toBe(false)
 })
 
-test('connections of both kinds count together, and free their place when they end', async () => {
+test('http and https connections share one connection limit, and free their slot on close', async () => {
   const { httpsPort, httpPort } = await startApi({}, { limits: { connectionsMax: 2 } })
   for (let round = 0; round < 3; round++) {
     // The places of the round before are free once the server has seen those connections end.
@@ -153,7 +153,7 @@ test('closing waits neither for handshakes nor for idle connections', async () =
 })
 
 describe('one port for http and https', () => {
-  test('serves both, each as it is served at a port of its own', async () => {
+  test('serves both protocols as it does on separate ports', async () => {
     const { httpsPort, httpPort } = await startApi({}, { hostWhitelist: ['a'] }, await freePort())
     expect(httpsPort).toBe(httpPort)
     const secure = await Talk.secure(httpsPort)
@@ -167,7 +167,7 @@ describe('one port for http and https', () => {
     expect(await plain.ask(get.replace('Host: a', 'Host: b'), /\r\n\r\n/)).toContain(' 421 ')
   })
 
-  test('tells them apart by the first byte, which may come alone', async () => {
+  test('detects the protocol from the first byte, even if that byte arrives alone', async () => {
     const { httpPort } = await startApi({}, {}, await freePort())
     const talk = new Talk(connect({ port: httpPort, host: '127.0.0.1', noDelay: true }))
     const [first = '', ...rest] = requestText('GET', '/version')
@@ -178,7 +178,7 @@ describe('one port for http and https', () => {
     expect(await talk.ask('hello\r\n\r\n', /\r\n\r\n/)).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/)
   })
 
-  test('asks only those for a certificate who speak TLS', async () => {
+  test('requires a client certificate only from TLS clients', async () => {
     const { trustedCaFile } = await authority.writeSide(await scratchDir())
     const { httpPort } = await startApi({ trustedCaFile, clientCertAuth: true }, {}, await freePort())
     const plain = new Talk(connect({ port: httpPort, host: '127.0.0.1' }))
@@ -189,7 +189,7 @@ describe('one port for http and https', () => {
     expect(stranger.heard).toBe('')
   })
 
-  test('counts the silent with the others, and waits for them as long', async () => {
+  test('applies the connection limit and the header timeout to connections that have sent nothing', async () => {
     const limits = { connectionsMax: 1, headMsMax: 300, timeoutCheckIntervalMs: 20 }
     const { httpPort } = await startApi({}, { limits }, await freePort())
     const silent = new Talk(connect({ port: httpPort, host: '127.0.0.1' }))
@@ -201,7 +201,7 @@ describe('one port for http and https', () => {
     await eventually('the place', () => Talk.served(httpPort))
   })
 
-  test('is taken over from the server of a start, which answers those who had come, and ends with it', async () => {
+  test('the main server takes the port over from the loading server, which still serves its earlier connections', async () => {
     const { certFile, keyFile } = await authority.writeSide(await scratchDir())
     const { side } = await openRig({ certFile, keyFile })
     const loading = { phase: 'reading', rows: 0, share: 0, sentence: 'loading' } as const
@@ -230,7 +230,7 @@ describe('one port for http and https', () => {
     await eventually('the end of the silent', () => silent.socket.closed)
   })
 
-  test('ends handshakes, idle connections and the silent alike', async () => {
+  test('closing the server does not wait for idle connections or for those that have sent nothing', async () => {
     const { server, httpPort } = await startApi({}, {}, await freePort())
     const idle = new Talk(connect({ port: httpPort, host: '127.0.0.1' }))
     await idle.ask(requestText('GET', '/version'), /etcdserver/)

@@ -1,4 +1,4 @@
-/** What a member says at its start about a peer port that strangers can reach. */
+/** Tests the startup warning about a peer port that unauthenticated clients can reach. */
 import { expect, test } from 'vitest'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
@@ -23,11 +23,11 @@ test.each([
   ['https://10.0.0.1:2380', ['--peer-auto-tls'], true],
   ['https://10.0.0.1:2380', CHECKED, false],
   ['http://localhost:2380,http://127.0.0.2:2380', [], false],
-])('the peer port at %s with %j is open: %s', (urls, words, isOpen) => {
+])('the peer port %s with flags %j is reported as unprotected: %s', (urls, words, isOpen) => {
   expect(openPeerUrls(configOf(urls, ...words)).length > 0).toBe(isOpen)
 })
 
-test('the warning names the open URLs and what closes them', async () => {
+test('the warning names the unprotected peer URLs and the flag that protects them', async () => {
   const warnings: string[] = []
   const log = { info() {}, error() {}, warn: (_: object, message: string) => void warnings.push(message) }
   const tls = await openTls(configOf('http://127.0.0.1:2380,http://10.0.0.1:2380'), log)

@@ -1,4 +1,4 @@
-/** Members speak TLS to each other: streams and snapshots, and a refusal that names the reason at the end that knows it. */
+/** Tests TLS between members: message streams, snapshots, and that the side that refuses a connection logs the reason. */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect } from 'node:net'
@@ -49,7 +49,7 @@ function failureOf(from: Peer): { readonly code: string; readonly message: strin
   return from.member.transport.status()[0]?.lastFailure
 }
 
-test('messages and snapshots travel over TLS with certificates on both sides', async () => {
+test('members exchange messages and snapshots over mutual TLS', async () => {
   const bytes = randomBytes(3_000_000)
   const { sink, staged } = collectingSink()
   const a = await peer('a', {
@@ -69,7 +69,7 @@ test('messages and snapshots travel over TLS with certificates on both sides', a
   expect([...a.log.lines, ...b.log.lines]).toEqual([])
 })
 
-describe('a member is refused, and both logs say why, when it', () => {
+describe('a peer with an unacceptable certificate', () => {
   test.for([
     ['comes from another authority', { issuer: stranger }, /CA that is not trusted here/],
     ['has a certificate that has expired', { leaf: { validToMs: -60_000 } }, /its certificate has expired/],
@@ -78,7 +78,7 @@ describe('a member is refused, and both logs say why, when it', () => {
       { leaf: { cn: 'visitor' } },
       /its common name is "visitor" and has to be "member"/,
     ],
-  ] as const)('%s', async ([_what, setup, reason]) => {
+  ] as const)('is refused, and both members report the failure, when it %s', async ([_what, setup, reason]) => {
     const good = await peer('a', { settings: { allowedCn: 'member' } })
     const bad = await peer('b', setup)
     good.member.meet(bad.member)
@@ -96,7 +96,7 @@ describe('a member is refused, and both logs say why, when it', () => {
   })
 })
 
-test('a certificate for another host is refused by whoever dials', async () => {
+test('the connecting member refuses a certificate issued for another host', async () => {
   const a = await peer('a')
   const b = await peer('b', { leaf: { hosts: ['10.0.0.1'] } })
   a.member.meet(b.member)
@@ -104,7 +104,7 @@ test('a certificate for another host is refused by whoever dials', async () => {
   expect(failureOf(a)?.message).toMatch(/its certificate is for another host: /)
 })
 
-test('a member that got a certificate it can be trusted with is reached at the next attempt, by nobody restarting', async () => {
+test('a member connects without a restart after its untrusted certificate is replaced with a trusted one', async () => {
   const a = await peer('a')
   const b = await peer('b', { issuer: stranger })
   a.member.meet(b.member)
@@ -115,7 +115,7 @@ test('a member that got a certificate it can be trusted with is reached at the n
   await eventually('both connect', () => a.member.isConnectedTo(b.member) && b.member.isConnectedTo(a.member))
 })
 
-test('members with certificates of their own making reach each other', async () => {
+test('members with self-signed certificates connect to each other', async () => {
   const own = { certFile: '', keyFile: '', trustedCaFile: '', clientCertAuth: false, auto: true }
   const a = await peer('a', { settings: own })
   const b = await peer('b', { settings: own })
@@ -123,7 +123,7 @@ test('members with certificates of their own making reach each other', async () 
   await eventually('a connects', () => a.member.isConnectedTo(b.member))
 })
 
-test('a stranger at the peer port that speaks no TLS hears nothing, and costs one line', async () => {
+test('a plain HTTP client on the TLS peer port gets no response and causes one log line', async () => {
   const a = await peer('a')
   const socket = connect({ port: a.member.port, host: '127.0.0.1' })
   let heard = ''
@@ -139,7 +139,7 @@ test('a stranger at the peer port that speaks no TLS hears nothing, and costs on
   expect(a.member.log.lines).toEqual([])
 })
 
-test('a member that speaks plain HTTP is told apart', async () => {
+test('reports that a peer does not speak TLS when it serves plain HTTP', async () => {
   const a = await peer('a')
   const plain = await new TestMember({ id: 'b' }).listen()
   onTestFinished(() => plain.close())

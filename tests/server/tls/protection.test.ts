@@ -1,4 +1,4 @@
-/** Options that ask for protection which would not be there keep a member or a proxy from starting. */
+/** Tests that a member or proxy refuses to start when a security option would have no effect. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pino } from 'pino'
@@ -53,19 +53,22 @@ test.for([
   [HTTP, `${LOGINS} --listen-peer-urls=http://0.0.0.0:3 --allow-insecure-urls=http://0.0.0.0:3`, 'starts'],
   [HTTP, `${LOGINS} --listen-peer-urls=https://0.0.0.0:3 ${PEER_MUTUAL}`, 'starts'],
   [HTTP, '--listen-peer-urls=http://0.0.0.0:3', 'starts'],
-])('at %s with %s: %s', ([urls, flags, ofMember, ofProxy = ofMember]) => {
-  const config = configOf(urls, flags)
-  expect(verdict(checkMemberProtection, config)).toContain(ofMember)
-  expect(verdict(checkProxyProtection, config)).toContain(ofProxy)
-})
+])(
+  'the startup security check for client URLs %s with flags %s gives: %s',
+  ([urls, flags, ofMember, ofProxy = ofMember]) => {
+    const config = configOf(urls, flags)
+    expect(verdict(checkMemberProtection, config)).toContain(ofMember)
+    expect(verdict(checkProxyProtection, config)).toContain(ofProxy)
+  },
+)
 
-test.for(['off', 'on'])('the refusal comes before the data directory is touched (--proxy %s)', async (mode) => {
+test.for(['off', 'on'])('the security check fails before the data directory is created (--proxy %s)', async (mode) => {
   const dataDir = join(await scratchDir(), 'data')
   const config = configOf(HTTP, MUTUAL, `--proxy=${mode}`, `--data-dir=${dataDir}`)
   await expect(start(config, pino({ enabled: false }))).rejects.toThrow('requires certificates')
   expect(existsSync(dataDir)).toBe(false)
 })
 
-test('a proxy refuses the options for logins, which only members check', () => {
+test('a proxy rejects --require-login, which only members enforce', () => {
   expect(() => configOf(HTTP, '--proxy=on --require-login')).toThrow('--require-login has no effect on a proxy')
 })

@@ -1,4 +1,4 @@
-/** Pairs of our own making are what etcd makes, are kept, and are renewed when their time is over. */
+/** Tests that self-signed certificates match those of etcd, are reused, and are renewed when they expire. */
 import { X509Certificate } from 'node:crypto'
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -18,7 +18,7 @@ async function modeOf(path: string): Promise<number> {
   return (await stat(path)).mode & 0o777
 }
 
-test('a pair says what etcd would say', async () => {
+test("a generated certificate has the same subject, curve, alternative names and lifetime as etcd's", async () => {
   const folder = join(await scratchDir(), 'fixtures', 'client')
   const nowMs = Date.now()
   await ensureSelfSignedPair(folder, ['127.0.0.1', 'fe80::1', 'one.example'], nowMs)
@@ -34,7 +34,7 @@ test('a pair says what etcd would say', async () => {
   expect(await readFile(join(folder, 'key.pem'), 'utf8')).toMatch(/^-----BEGIN EC PRIVATE KEY-----/)
 })
 
-test('the modes of files and folder let nobody else read the key', async () => {
+test('the key file and its folder are accessible only to the owner', async () => {
   const folder = join(await scratchDir(), 'fixtures', 'peer')
   const { certFile, keyFile } = await ensureSelfSignedPair(folder, ['127.0.0.1'], Date.now())
   expect(await modeOf(certFile)).toBe(0o644)
@@ -42,7 +42,7 @@ test('the modes of files and folder let nobody else read the key', async () => {
   expect(await modeOf(folder)).toBe(0o700)
 })
 
-test('a pair that is there is used again until it has expired', async () => {
+test('reuses an existing certificate until it expires', async () => {
   const folder = await scratchDir()
   const nowMs = Date.now()
   await ensureSelfSignedPair(folder, ['127.0.0.1'], nowMs)
@@ -53,7 +53,7 @@ test('a pair that is there is used again until it has expired', async () => {
   expect((await certificateIn(folder)).serialNumber).not.toBe(first)
 })
 
-test.for(['cert.pem', 'key.pem'])('a pair that has lost its %s is made anew', async (name) => {
+test.for(['cert.pem', 'key.pem'])('regenerates the key pair when %s is missing', async (name) => {
   const folder = await scratchDir()
   await ensureSelfSignedPair(folder, ['127.0.0.1'], Date.now())
   const first = (await certificateIn(folder)).serialNumber
@@ -62,14 +62,14 @@ test.for(['cert.pem', 'key.pem'])('a pair that has lost its %s is made anew', as
   expect((await certificateIn(folder)).serialNumber).not.toBe(first)
 })
 
-test('a pair that somebody has damaged is not replaced but named', async () => {
+test('reports a damaged certificate instead of replacing it', async () => {
   const ownFolder = await scratchDir()
   await ensureSelfSignedPair(ownFolder, ['127.0.0.1'], Date.now())
   await writeFile(join(ownFolder, 'cert.pem'), 'hello')
   await expect(openRig({ auto: true }, { ownFolder })).rejects.toThrow(/cert\.pem .* holds no certificate in PEM$/)
 })
 
-test('a client that is given the certificate trusts it, by address and as localhost', async () => {
+test('a client that trusts the generated certificate connects by IP address and as localhost', async () => {
   const ownFolder = await scratchDir()
   const { side } = await openRig({ auto: true }, { ownFolder })
   const port = await serve(side)
@@ -78,7 +78,7 @@ test('a client that is given the certificate trusts it, by address and as localh
   expect(await visit(port, { ca, servername: 'localhost' })).toMatchObject({ body: 'hello', error: undefined })
 })
 
-test('a certificate that is given goes before one of our own', async () => {
+test('a configured certificate takes precedence over a self-signed one', async () => {
   const ownFolder = join(await scratchDir(), 'fixtures')
   const authority = new TestAuthority()
   const files = await authority.writeSide(await scratchDir())
@@ -87,7 +87,7 @@ test('a certificate that is given goes before one of our own', async () => {
   await expect(stat(ownFolder)).rejects.toThrow('ENOENT')
 })
 
-test('a pair that expires while it is in use is renewed', async () => {
+test('renews a certificate that expires while in use', async () => {
   const ownFolder = await scratchDir()
   let nowMs = Date.now()
   const { side } = await openRig({ auto: true }, { ownFolder, nowMs: () => nowMs })
@@ -100,13 +100,13 @@ test('a pair that expires while it is in use is renewed', async () => {
   expect(after.serial).not.toBe(before.serial)
 })
 
-test('members with pairs of their own making reach each other', async () => {
+test('members with self-signed certificates connect to each other', async () => {
   const one = await openRig({ auto: true }, { role: 'peer', ownFolder: await scratchDir() })
   const two = await openRig({ auto: true }, { role: 'peer', ownFolder: await scratchDir() })
   expect(await visit(await serve(one.side), two.side.connectOptions())).toMatchObject({ body: 'hello' })
 })
 
-test('checking the certificates that members make themselves is refused, for nobody vouches for them', async () => {
+test('rejects --peer-auto-tls combined with peer certificate verification', async () => {
   await expect(openRig({ auto: true, clientCertAuth: true }, { role: 'peer' })).rejects.toMatchObject({
     code: 'MUSTER_TLS_SETTINGS',
   })

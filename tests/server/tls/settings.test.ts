@@ -1,11 +1,11 @@
-/** What the TLS settings of one side come to. */
+/** Tests the properties derived from the client or peer TLS settings. */
 import { expect, test } from 'vitest'
 import { canServe, isConfigured, requiresCertificate } from '../../../src/server/tls/settings.ts'
 import { NO_TLS } from '../../support/tls-rig.ts'
 
 const PAIR = { ...NO_TLS, certFile: 'cert.pem', keyFile: 'key.pem' }
 
-test('what is configured, what can serve, and who is asked for a certificate', () => {
+test('derives whether TLS is configured, can be served, and requires client certificates', () => {
   expect([NO_TLS, PAIR, { ...NO_TLS, auto: true }, { ...NO_TLS, trustedCaFile: 'ca.pem' }].map(isConfigured)).toEqual([
     false,
     true,

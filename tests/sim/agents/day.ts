@@ -1,4 +1,4 @@
-/** What every simulated day has: a store, a network, a story, and commands that run as processes. */
+/** The base of every agent simulation run (a simulated "day"): a store, a network, an event log, and commands that run as processes. */
 import { Prng } from '../prng.ts'
 import { elapse, later, now, SimProcess } from './scheduler.ts'
 import { SimStore } from './store.ts'

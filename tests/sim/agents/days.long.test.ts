@@ -1,5 +1,5 @@
-/** The search in days of rollouts. */
+/** Searches many simulated days of rollouts for rule violations. */
 import { test } from 'vitest'
 import { SEARCHED, searchDays } from './launch.ts'
 
-test(`rollouts keep their six rules on ${SEARCHED}`, { timeout: 0 }, () => searchDays())
+test(`rollouts satisfy the six rules of docs/rollouts.md on ${SEARCHED}`, { timeout: 0 }, () => searchDays())

@@ -1,4 +1,4 @@
-/** A machine that runs one copy, and starts its agent again whenever that ends, as systemd does. */
+/** A simulated machine that runs one instance of a program, and restarts its agent whenever the agent exits, as systemd does. */
 import { isSame, SETTLE_MS, SimProgram } from './program.ts'
 import { later, now } from './scheduler.ts'
 

@@ -1,4 +1,4 @@
-/** What happens on a working day. Each incident gets a copy to happen to, and resolves when it is over. */
+/** The incidents of a simulated day. Each takes the instance that it affects, and resolves when the incident is over. */
 import { KEYS } from './host.ts'
 import { BAD, PASSWORD, valuesIn } from './program.ts'
 import { elapse, now } from './scheduler.ts'

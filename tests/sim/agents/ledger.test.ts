@@ -1,4 +1,7 @@
-/** A ledger that forgets too much hides broken rules, and one that forgets too little reports false ones. */
+/**
+ * Tests the ledger of confirmed and rejected values. If it drops too many records it hides rule violations, and if it drops too few it
+ * reports false ones.
+ */
 import { expect, test } from 'vitest'
 import { Ledger } from './ledger.ts'
 
@@ -12,7 +15,7 @@ test.for([
   ['ends', 'a key that was removed with it', '/app/pool'],
   ['keeps', 'a key that the change left alone', '/app/log'],
   ['keeps', 'a new key', '/app/host'],
-])('the ledger %s a refusal after a write to %s', ([outcome, , key]) => {
+])('the ledger %s the rejection of a value after a write to %s', ([outcome, , key]) => {
   const ledger = new Ledger()
   for (const value of good) ledger.confirmed.set(value, 0)
   ledger.refuse({ good, target }, 1)
@@ -27,7 +30,7 @@ test.for([
   [false, 'has a turn of an earlier round', { round: 8 }, {}],
   [false, 'waits for another', { name: 'web-2' }, {}],
   [false, 'is forced by an operator', {}, { isAccepted: true }],
-])('a confirmed version is on trial (%s) at a copy that %s', ([expected, , ofTurn, ofState]) => {
+])('isTrying returns %s for a confirmed version and a participant that %s', ([expected, , ofTurn, ofState]) => {
   const ledger = new Ledger()
   const state = { good: { id: 'a' }, target: { id: 'a' }, round: 9, ...ofState }
   ledger.noteState('/_rollouts/web/lane/state', state, () => good.join(' '))

@@ -1,4 +1,4 @@
-/** What one group has confirmed and refused, value by value. It reads the stored records, and shares no code with the agents. */
+/** Tracks which values one rollout group has confirmed and rejected. It reads the stored records, and shares no code with the agents. */
 import { follows } from './host.ts'
 import { isBad, keyOf, valuesIn } from './program.ts'
 import { now } from './scheduler.ts'

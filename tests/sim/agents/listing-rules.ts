@@ -1,7 +1,7 @@
 /**
- * Rules 7 and 8, for the v2 listing and for `muster discover --follow`.
+ * Checks rules 7 and 8 of the simulation, for the v2 listing and for `muster discover --follow`.
  *
- * Who is confirmed is read from the agents' own writes in the log, and never from the marks of the code under test.
+ * The set of confirmed instances comes from the agents' own writes in the log, and never from markers set by the code under test.
  */
 import { now } from './scheduler.ts'
 

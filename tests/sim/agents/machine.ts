@@ -1,4 +1,7 @@
-/** What an agent gets from its machine: connections, programs, files, signals and a log. Everything above these is the real command. */
+/**
+ * Simulates the operating system for an agent: connections, programs, files, signals and a log. Everything above this layer is the real
+ * command.
+ */
 import assert from 'node:assert'
 import childProcess from 'node:child_process'
 import fs from 'node:fs'

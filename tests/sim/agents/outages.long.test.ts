@@ -1,5 +1,7 @@
-/** The search in days of outages. */
+/** Searches many simulated days of outages for rule violations. */
 import { test } from 'vitest'
 import { SEARCHED, searchDays } from './launch.ts'
 
-test(`listings keep their two rules on ${SEARCHED}`, { timeout: 0 }, () => searchDays('--outages'))
+test(`service listings satisfy their two invariants during outages on ${SEARCHED}`, { timeout: 0 }, () =>
+  searchDays('--outages'),
+)

@@ -1,4 +1,7 @@
-/** A day of outages: small services on machines in three zones, each machine with `muster register`, and each service with a reader. */
+/**
+ * A simulated day of outages. Small services run on machines in three zones. Each machine runs `muster register`, and each service has a
+ * reader.
+ */
 import { Day } from './day.ts'
 import { ListingRules, TTL_MS } from './listing-rules.ts'
 import { elapse } from './scheduler.ts'

@@ -1,4 +1,4 @@
-/** A simulated application. Each value says what it does to the program, so that a run's story can be read. */
+/** A simulated application. Each configuration value names its effect on the program, which makes the log of a run readable. */
 import { EventEmitter } from 'node:events'
 import { later, now } from './scheduler.ts'
 

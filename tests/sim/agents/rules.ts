@@ -1,4 +1,4 @@
-/** The six rules of docs/rollouts.md, judged by what the programs run and what the commands print. */
+/** Checks the six rules of docs/rollouts.md against the configuration that the programs run and the output of the commands. */
 import { follows, LINGER_MS, NEWS_MS } from './host.ts'
 import { Ledger } from './ledger.ts'
 import { isBad, isSame, keyOf, PASSWORD, SETTLE_MS, valuesIn } from './program.ts'

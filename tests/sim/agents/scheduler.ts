@@ -1,7 +1,8 @@
 /**
- * Many processes in one, on simulated time. Code finds its process through the async context, and a killed process gets no more events.
+ * Runs many simulated processes in one real process, on simulated time. Code finds its process through the async context, and a killed
+ * process receives no more events.
  *
- * It replaces the timers, clocks and random numbers of Node.js for good, so it needs a real process of its own.
+ * It permanently replaces the timers, clocks and random numbers of Node.js, so it needs its own real process.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import crypto from 'node:crypto'

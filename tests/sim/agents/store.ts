@@ -1,4 +1,4 @@
-/** The real state machine behind the real handlers of the API. Raft is left out: the simulator of the cluster searches that. */
+/** The real state machine behind the real API handlers. Raft is left out, because the cluster simulator tests it. */
 import { SILENT } from '../../../src/agents/log.ts'
 import { Permit } from '../../../src/http/access/permit.ts'
 import { RouteCall } from '../../../src/http/changes/call.ts'

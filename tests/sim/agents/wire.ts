@@ -1,4 +1,4 @@
-/** The network between a client and the store. Requests take time and overtake each other, and a process that is cut off hears nothing. */
+/** The network between a client and the store. Requests are delayed and reordered, and a partitioned process receives no responses. */
 import { EventEmitter } from 'node:events'
 import { Readable } from 'node:stream'
 import { sendWithRedirects } from '../../../src/client/transport/transport.ts'

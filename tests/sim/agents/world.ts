@@ -1,4 +1,4 @@
-/** A day of rollouts: a store, one or two services, a working day full of incidents, and the calm after it. */
+/** A simulated day of rollouts: a store, one or two services, a period with many incidents, and a quiet period afterwards. */
 import { Day } from './day.ts'
 import { Host, KEYS } from './host.ts'
 import { INCIDENTS, RELEASES } from './incidents.ts'

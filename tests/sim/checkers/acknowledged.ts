@@ -1,8 +1,9 @@
 /**
- * No acknowledged write is lost; what is answered is what was applied; a definite "no" was never applied.
+ * Checks that no acknowledged write is lost, that each response matches what was applied, and that a definitely rejected write is never
+ * applied.
  *
- * A write whose fate is unknown may stand in the log or not. "No leader" and "overloaded" promise that it does not, now and
- * for ever.
+ * A write with an unknown outcome may or may not be in the log. The errors "no leader" and "overloaded" guarantee that the write is not in
+ * the log and never will be.
  */
 import type { RequestFailureCode } from '../../../src/replica/ports.ts'
 import type { Outcome } from '../../../src/store/commands/outcome.ts'

@@ -1,6 +1,6 @@
 /**
- * What an operator is told of changes of the members is true: each is answered once and in time, "made" only of what the member that
- * answers has applied, "refused" only for what somebody else did.
+ * Checks the responses to membership changes. Each request gets one response, in time. Success is reported only for a change that the
+ * responding member has applied, and a refusal only when a different request caused it.
  */
 import type { MemberId } from '../../../src/raft/types.ts'
 import type { MemberChangeResult } from '../../../src/replica/membership/member-changes.ts'

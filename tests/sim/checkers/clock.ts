@@ -1,8 +1,8 @@
 /**
- * The replicated clock never runs faster than real time, whoever leads.
+ * Checks that the replicated clock never runs faster than real time, whichever member leads.
  *
- * Between the moments at which two committed entries were appended, at least as much time passed as between their stamps,
- * but for the drift of a leader's own clock. So what a TTL measures is never shorter than it says.
+ * The real time between the appends of two committed entries is at least the difference of their timestamps, apart from the drift of the
+ * leader's own clock. A TTL therefore never lasts less than its stated duration.
  */
 import type { RaftStatus } from '../../../src/raft/raft.ts'
 import { EntryKind } from '../../../src/raft/types.ts'

@@ -1,8 +1,9 @@
 /**
- * Whoever first calls an index committed is a leader, and the disks of a majority of its voters hold an entry of its term there
- * (Raft paper, 5.4.2).
+ * Checks that the first member to mark an index as committed is a leader, and that a majority of its voters have an entry of its term at
+ * that index on disk (Raft paper, 5.4.2).
  *
- * `committed.ts` sees the loss that follows a wrong commit, which takes two more elections. This sees the commit.
+ * `committed.ts` detects the data loss that follows an invalid commit, which takes two more elections. This checker detects the commit
+ * itself.
  */
 import type { RaftStatus } from '../../../src/raft/raft.ts'
 import type { MemberId, Membership } from '../../../src/raft/types.ts'

@@ -1,8 +1,7 @@
 /**
- * Committed entries never change, are applied in order and without gaps, and no request is applied twice.
+ * Checks that committed entries never change, that they are applied in order and without gaps, and that no request is applied twice.
  *
- * What one member applied at an index is what every member applies there, in this life and after each restart
- * (Raft paper, figure 3: state machine safety).
+ * Every member applies the same entry at a given index, before and after each restart (Raft paper, figure 3: state machine safety).
  */
 import type { Entry } from '../../../src/raft/types.ts'
 import type { StateMachine } from '../../../src/store/state-machine.ts'

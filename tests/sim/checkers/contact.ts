@@ -1,8 +1,8 @@
 /**
- * Nobody counts on a member that has not answered lately.
+ * Checks that a leader does not rely on a member that has not replied recently.
  *
- * A quorum read rests on answers that left after it was asked (Raft thesis, 6.4). A leader that no majority answers gives up its office
- * (6.2). A learner gets its vote only if it has answered since the last heartbeat.
+ * A quorum read uses only replies sent after the read was requested (Raft thesis, 6.4). A leader without replies from a majority steps down
+ * (6.2). A learner is promoted only if it has replied since the last heartbeat.
  */
 import type { Message } from '../../../src/raft/message.ts'
 import type { RaftStatus } from '../../../src/raft/raft.ts'

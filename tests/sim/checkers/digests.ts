@@ -1,8 +1,9 @@
 /**
- * Equal digests at equal applied index, on every member, also after restarts and snapshots; and stamps never decrease.
+ * Checks that all members have equal digests at the same applied index, including after restarts and snapshots, and that timestamps never
+ * decrease.
  *
- * Walking the tree for each entry would cost more than the rest of the run, so it looks at every n-th index. Store index
- * and stamp are compared at each.
+ * Walking the tree for each entry would cost more than the rest of the run, so digests are compared at every n-th index. The store index
+ * and the timestamp are compared at every index.
  */
 import type { StateMachine } from '../../../src/store/state-machine.ts'
 import type { Applied, Checker, EndState, WatchedMember } from '../checker.ts'

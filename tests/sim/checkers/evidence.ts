@@ -1,8 +1,8 @@
 /**
- * A member believes no more than messages have told it, and a message counts in its own term only.
+ * Checks that a member's state is justified by the messages that it received, and that a message counts only in its own term.
  *
- * A follower commits what a leader confirmed, a leader counts what a follower acknowledged, a proposal enters the log in the term in
- * which it was made, and a snapshot shows nothing of a later term than its sender's.
+ * A follower commits only what a leader confirmed, and a leader counts only what a follower acknowledged. A proposal enters the log in the
+ * term in which it was made. A snapshot contains nothing from a later term than its sender's.
  */
 import type { Message } from '../../../src/raft/message.ts'
 import type { RaftStatus } from '../../../src/raft/raft.ts'

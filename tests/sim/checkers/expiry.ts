@@ -1,8 +1,8 @@
 /**
- * No key expires early, in replicated or in real time, and none that is due stays.
+ * Checks that no key expires early, in replicated time or in real time, and that no overdue key remains.
  *
- * Real time means the world's: between the request that set the TTL and the moment at which the first member applies its
- * expiry, at least the TTL passed, however often the leader changed and whatever the wall clocks said.
+ * Real time is the simulator's global time. At least the TTL must pass between the request that set it and the moment when the first member
+ * applies the expiry, regardless of leader changes and wall clocks.
  */
 import type { Ttl } from '../../../src/store/commands/command.ts'
 import type { Event } from '../../../src/store/events/event.ts'

@@ -1,7 +1,8 @@
 /**
- * Every key has one history: what an event says was there before was there, and a quorum read sees what the log says.
+ * Checks that every key has a single history: the previous value in an event is the actual previous value, and a quorum read matches the
+ * log.
  *
- * A model of its own: the values of each file after each entry, made from events alone.
+ * Keeps its own model, built only from events, of the value of each key after each entry.
  */
 import { ErrorCode } from '../../../src/api.ts'
 import type { CompareAndDeleteCommand, CompareAndSwapCommand } from '../../../src/store/commands/command.ts'

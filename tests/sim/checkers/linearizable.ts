@@ -1,8 +1,8 @@
 /**
- * Writes and quorum reads are linearizable: whatever was asked after something was answered comes after it in the log.
+ * Checks that writes and quorum reads are linearizable: a request sent after another request completed comes later in the log.
  *
- * The log is the order, and `keys.ts` checks that values follow it; so what is left to check is real time. The world notes,
- * when something is asked, how far the log is known to reach by everything answered until then (`floorIndex`).
+ * The log defines the order, and `keys.ts` checks that values follow it, so only the real-time order is left to check. For each request,
+ * the simulator records the highest log index that earlier responses have shown (`floorIndex`).
  */
 import type { Checker, QuorumRead, Write } from '../checker.ts'
 import { wrong } from '../failure.ts'

@@ -1,8 +1,8 @@
 /**
- * Log matching (Raft paper, figure 3): two logs that hold an entry of the same index and term are equal up to it.
+ * Checks log matching (Raft paper, figure 3): two logs that hold an entry with the same index and term are equal up to that entry.
  *
- * Looks at the rows that members write, so it sees what their disks see. By induction it is enough that an index and a term
- * always name the same entry behind the same term.
+ * It inspects the records that members write to their disks. By induction, it is enough that an index and a term always identify the same
+ * entry, preceded by an entry of the same term.
  */
 import type { Entry } from '../../../src/raft/types.ts'
 import type { DiskWrite } from '../../../src/replica/iteration/disk-write.ts'

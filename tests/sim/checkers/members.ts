@@ -1,4 +1,7 @@
-/** Members agree on who votes: the membership at an applied index is the same for all, and in the end the one that is listed. */
+/**
+ * Checks that members agree on the voters. The membership at an applied index is the same on all members, and at the end it matches the
+ * member list.
+ */
 import type { RaftStatus } from '../../../src/raft/raft.ts'
 import type { Membership } from '../../../src/raft/types.ts'
 import type { Checker, EndState, WatchedMember } from '../checker.ts'

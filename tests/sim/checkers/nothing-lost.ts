@@ -1,8 +1,8 @@
 /**
- * A quorum read shows every write that was acknowledged before it began.
+ * Checks that a quorum read returns every write that was acknowledged before the read began.
  *
- * While only a minority of the disks is lost, that holds for whoever serves. Beyond that a second cluster may be founded, and it holds
- * within each founding.
+ * While only a minority of the disks is lost, this holds for every serving member. If more are lost, a second cluster may be bootstrapped,
+ * and it holds within each cluster incarnation.
  */
 import type { StateMachine } from '../../../src/store/state-machine.ts'
 import { wrong } from '../failure.ts'

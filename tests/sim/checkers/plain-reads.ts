@@ -1,8 +1,8 @@
 /**
- * Plain reads may show an old tree, but on one member they never go back: not from one read to the next, and not over a restart.
+ * Checks that local (non-quorum) reads on one member never go back in time, even across a restart. They may be stale.
  *
- * A member that starts serves nobody before a quorum read has succeeded there (`server/start/catch-up.ts`); whoever reads in the simulator
- * keeps to that.
+ * A starting member serves no clients until a quorum read has succeeded on it (`server/start/catch-up.ts`). The simulated readers follow
+ * that rule.
  */
 import type { StateMachine } from '../../../src/store/state-machine.ts'
 import type { Checker, WatchedMember } from '../checker.ts'

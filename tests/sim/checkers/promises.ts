@@ -1,7 +1,8 @@
 /**
- * What a member promises is on its disk when the promise leaves, and stays there (Raft paper, figure 2: persistent state).
+ * Checks that the state behind a message is on the member's disk before the message is sent, and stays there (Raft paper, figure 2:
+ * persistent state).
  *
- * Promises are votes, acknowledgements, and that the membership by which it counts majorities is committed.
+ * This covers votes, acknowledgements, and the commit of the membership that the member uses to count majorities.
  */
 import type { Message } from '../../../src/raft/message.ts'
 import type { RaftStatus } from '../../../src/raft/raft.ts'

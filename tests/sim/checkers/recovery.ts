@@ -1,4 +1,4 @@
-/** What has to hold after a recovery, beside `nothing-lost.ts`. */
+/** Invariants that must hold after a recovery, in addition to `nothing-lost.ts`. */
 import type { StateMachine } from '../../../src/store/state-machine.ts'
 import { wrong } from '../failure.ts'
 import type { Running } from '../lifecycle/running.ts'

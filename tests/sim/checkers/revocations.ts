@@ -1,8 +1,9 @@
 /**
- * Once a revocation has returned, no later request with that login changes anything, or reads anything that was written after it.
- * A login that nobody has begun to revoke is never denied.
+ * Checks that once a revocation has returned, no later request with that login changes anything or reads anything written after the
+ * revocation. A login is never denied before its revocation has started.
  *
- * The checker knows nothing of fences. It sees only when requests began, what the log changed, and which state a read was served from.
+ * The checker does not depend on fences. It uses only the start times of requests, the changes in the log, and the state from which each
+ * read was served.
  */
 import type { Applied, Checker } from '../checker.ts'
 import { wrong } from '../failure.ts'

@@ -1,8 +1,8 @@
 /**
- * The members change one at a time, so that the majorities of any two members meet (Raft thesis, 4.1).
+ * Checks that the membership changes one member at a time, so that the majorities used by any two members overlap (Raft thesis, 4.1).
  *
- * A leader appends a change only when the one before is committed, and an entry of its own term too. Nobody stands while it counts by
- * members that it knows to be outdated. A removed member has time to answer its clients before it is let go.
+ * A leader appends a change only after the previous change and an entry of its own term are committed. A member does not start an election
+ * with a membership that it knows is outdated. A removed member has time to respond to its clients before it is dropped.
  */
 import type { Message } from '../../../src/raft/message.ts'
 import type { RaftStatus } from '../../../src/raft/raft.ts'

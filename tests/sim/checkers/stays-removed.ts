@@ -1,4 +1,4 @@
-/** A member that an operator has removed comes back only when an operator adds it. */
+/** Checks that a removed member rejoins only when an operator adds it again. */
 import type { StoredMemberList } from '../../../src/store/tree/members.ts'
 import { wrong } from '../failure.ts'
 

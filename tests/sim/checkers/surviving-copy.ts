@@ -1,4 +1,4 @@
-/** A disk that nobody has emptied never loses a key, whatever becomes of the rest of its cluster. Nobody deletes keys in these runs. */
+/** Checks that a disk that was not wiped never loses a key, whatever happens to the rest of its cluster. These runs delete no keys. */
 import type { StateMachine } from '../../../src/store/state-machine.ts'
 import { wrong } from '../failure.ts'
 

@@ -1,5 +1,5 @@
 /**
- * The history of the store is one total order: each event has the next store index, and no index names two events.
+ * Checks that the store's history is totally ordered: each event has the next store index, and no two events share an index.
  */
 import type { Event } from '../../../src/store/events/event.ts'
 import type { Applied, Checker } from '../checker.ts'

@@ -1,7 +1,7 @@
 /**
- * A transaction is made whole or not at all: the accounts of `bankers.ts` always hold the same sum.
+ * Checks that transactions are atomic: the accounts of `bankers.ts` always have the same total.
  *
- * That is looked at wherever a state can be seen: after each transaction, at each read, after a start and after a snapshot.
+ * The total is checked wherever state is visible: after each transaction, at each read, after a start and after a snapshot.
  */
 import type { StateMachine } from '../../../src/store/state-machine.ts'
 import type { Applied, Checker, QuorumRead, WatchedMember } from '../checker.ts'

@@ -1,9 +1,9 @@
 /**
- * Every watcher sees every matching event once, in order, across resumption at other members; 401 comes only when history
- * is truly gone.
+ * Checks that every watcher receives every matching event once and in order, even when it resumes on another member. Error 401 (index
+ * cleared) occurs only when the history is really gone.
  *
- * The removal of a directory is special: a live watcher below it hears of it when its key was
- * there, one that looks back hears of it in any case. So it must be seen in the first case and may be in the second.
+ * The removal of a directory is a special case. A live watcher of a key below it is notified if that key existed, and a watcher that
+ * replays history is always notified. The event is therefore required if the key existed, and optional otherwise.
  */
 import type { Event } from '../../../src/store/events/event.ts'
 import type { HistoryLimits } from '../../../src/store/options.ts'

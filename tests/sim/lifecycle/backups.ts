@@ -1,4 +1,4 @@
-/** Backups of simulated disks, and data directories made of them as `muster snapshot restore` makes them. */
+/** Takes backups of simulated disks, and restores data directories from them as `muster snapshot restore` does. */
 import { restoredState } from '../../../src/disk/backup/restore.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
 import type { InitialMember } from '../../../src/replica/start/bootstrap.ts'

@@ -1,8 +1,8 @@
 /**
- * One machine: an address, a data directory, and now and then a process.
+ * One simulated machine: an address, a data directory, and at times a running process.
  *
- * Owns: a start as `server/start/open-data.ts` and `server/start/start-state.ts` order it, with the true `admission/` on simulated ports. Leaves to
- * `running.ts` the member that comes of it.
+ * Runs the startup steps in the same order as `server/start/open-data.ts` and `server/start/start-state.ts`, with the real `admission/`
+ * code on simulated interfaces. `running.ts` handles the member once it has started.
  */
 import type { Storage } from '../../../src/disk/storage.ts'
 import { isMember } from '../../../src/raft/membership.ts'

@@ -1,4 +1,4 @@
-/** What an operator gets wrong on the worst day. Each begins with a healthy cluster, and leaves one that the manual can mend. */
+/** Serious operator mistakes. Each starts from a healthy cluster, and leaves a cluster that can be repaired by following the manual. */
 import { MemoryFiles } from '../../support/memory-files.ts'
 import type { NothingLost } from '../checkers/nothing-lost.ts'
 import { checkEqualIndexes, checkFreshIndex, checkStaysOut } from '../checkers/recovery.ts'

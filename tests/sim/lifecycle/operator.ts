@@ -1,9 +1,9 @@
 /**
- * An operator as a source of faults: empties disks, restores backups, removes stopped members, changes addresses, and starts members in
- * any order.
+ * A simulated operator as a source of faults. It wipes disks, restores backups, removes stopped members, changes addresses, and starts
+ * members in any order.
  *
- * A careful one never has more than a minority of the disks gone at a time, and in the end does what the manual says. A reckless one
- * knows no limit. Owns: what is done when. Leaves to `run.ts` the clients and the verdict.
+ * A careful operator never has more than a minority of the disks lost at a time, and follows the manual at the end. A reckless operator has
+ * no such limit. This file chooses the actions and their timing. `run.ts` has the clients and the final checks.
  */
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
 import type { StartFlags } from '../../../src/replica/admission/enroll.ts'

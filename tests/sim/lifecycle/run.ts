@@ -1,8 +1,8 @@
 /**
- * One seed: machines with empty disks, clients, and an operator; then the verdict.
+ * Runs one seed with machines that start with empty disks, clients and an operator, and then checks the result.
  *
- * After a careful operator every member has to serve again, with all that was acknowledged. After a reckless one no disk may have
- * lost what it held.
+ * After a careful operator, every member must serve again with all acknowledged writes. After a reckless operator, no disk may have lost
+ * the data that it held.
  */
 import { NothingLost } from '../checkers/nothing-lost.ts'
 import { WRITTEN } from '../checkers/surviving-copy.ts'

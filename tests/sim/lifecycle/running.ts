@@ -1,7 +1,8 @@
 /**
- * A member that runs on a machine: the true replica, driver and handshake, wired as in `server/cluster/replication.ts`.
+ * A member running on a simulated machine: the real replica, driver and handshake, wired as in `server/cluster/replication.ts`.
  *
- * Owns: its streams, which go to URLs and stand only after a handshake, and what a member does by itself: catch up, publish, leave.
+ * Manages its peer streams, which connect to URLs and open only after a handshake. Also runs the member's own tasks: catching up,
+ * publishing its attributes and leaving the cluster.
  */
 import type { Storage } from '../../../src/disk/storage.ts'
 import {

@@ -1,7 +1,7 @@
 /**
- * Seeds with an operator who empties disks, restores backups, removes members and moves them.
+ * Runs random simulations with an operator who wipes disks, restores backups, and removes and moves members.
  *
- * `SIM_SEED=n` replays one. `SIM_LIFECYCLES=n` says how many to run, from `TEST_SEED` on.
+ * `SIM_SEED=n` replays one seed. `SIM_LIFECYCLES=n` sets how many seeds to run, starting at `TEST_SEED`.
  */
 
 import { expect, test, vi } from 'vitest'
@@ -13,11 +13,11 @@ const COUNT = Number(process.env['SIM_LIFECYCLES'] ?? 8)
 vi.setConfig({ testTimeout: 120_000 + COUNT * 5_000 })
 
 if (ONE !== undefined) {
-  test(`seed ${ONE} loses nothing`, async () => {
+  test(`seed ${ONE} loses no data`, async () => {
     expect(await runLifecycle(Number(ONE))).toMatchObject({ acknowledged: expect.any(Number) })
   })
 } else {
-  test(`${COUNT} seeds from ${SEED} on lose nothing, and a cluster that lost a minority mends`, async () => {
+  test(`${COUNT} seeds starting at ${SEED} lose no data, and a cluster recovers from losing a minority of disks`, async () => {
     const total: Record<string, number> = {}
     for (let seed = SEED; seed < SEED + COUNT; seed++) {
       for (const [name, count] of Object.entries(await runLifecycle(seed))) total[name] = (total[name] ?? 0) + count

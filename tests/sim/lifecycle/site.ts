@@ -1,7 +1,8 @@
 /**
- * Machines with addresses and disks, in one thread: the world in which members are founded, emptied, restored and moved.
+ * Simulated machines with addresses and disks, in one thread, on which members are bootstrapped, wiped, restored and moved.
  *
- * Unlike `../world.ts` it knows no member ids. Who a machine is comes out of its own start. Owns: time, who can reach whom, the trace.
+ * Unlike `../world.ts`, it assigns no member ids. Each machine determines its identity during its own startup. This file manages time,
+ * network reachability and the trace.
  */
 import type { Log } from '../../../src/platform/logger.ts'
 import { SimFailure } from '../failure.ts'

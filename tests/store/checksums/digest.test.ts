@@ -1,4 +1,4 @@
-/** Digests at an awaited index, and where two trees part. */
+/** Tests digests taken at a given applied index, and locating the first difference between two trees. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ChecksumSamples } from '../../../src/store/checksums/checksum-samples.ts'
@@ -23,8 +23,8 @@ function keysOf(count: number): readonly string[] {
   return Array.from({ length: count }, (_, at) => `/k${String(at).padStart(6, '0')}`)
 }
 
-describe('an awaited index', () => {
-  test('is reached when its entry is applied and the next one is not', () => {
+describe('the atIndex callback', () => {
+  test('runs after the entry at that index is applied and before the next one', () => {
     const rig = treeOf(['/a'])
     const seen: unknown[] = []
     rig.store.atIndex(3, (isExact) => seen.push(isExact, rig.store.appliedIndex, rig.store.digest()))
@@ -36,7 +36,7 @@ describe('an awaited index', () => {
     expect(seen).toEqual([true, 3, then])
   })
 
-  test('is told at once when it is the present one, or past', () => {
+  test('runs immediately for the current index (exact) or a past index (not exact)', () => {
     const rig = treeOf(['/a', '/b'])
     const seen: boolean[] = []
     rig.store.atIndex(2, (isExact) => seen.push(isExact))
@@ -44,7 +44,7 @@ describe('an awaited index', () => {
     expect(seen).toEqual([true, false])
   })
 
-  test('is forgotten on demand, and gives way to another one', () => {
+  test('can be cancelled, and is replaced by a later registration', () => {
     const rig = treeOf(['/a'])
     const seen: string[] = []
     rig.store.atIndex(2, (isExact) => seen.push(`first ${isExact}`))
@@ -58,7 +58,7 @@ describe('an awaited index', () => {
   test.each([
     [2, true],
     [1, false],
-  ])('a snapshot leads to index 2: %i is met: %s', (index, isMet) => {
+  ])('runs when a snapshot at index 2 is installed: for index %i, exact is %s', (index, isMet) => {
     const follower = new StateMachine()
     const seen: boolean[] = []
     follower.atIndex(index, (isExact) => seen.push(isExact))
@@ -71,7 +71,7 @@ describe('an awaited index', () => {
   })
 })
 
-test('a large directory has one digest, in whatever order its keys came', async () => {
+test('a large directory has the same digest regardless of insertion order', async () => {
   const keys = keysOf(7000).map((key, at) => (at % 2 === 0 ? key : `/z${7000 - at}`))
   const { store } = treeOf(keys)
   const disk = new SavedStore()
@@ -81,8 +81,8 @@ test('a large directory has one digest, in whatever order its keys came', async 
   expect(stateMachine.digest()).toBe(store.digest())
 })
 
-describe('where trees part', () => {
-  test('is the very key in a small tree, and few keys in a large one', () => {
+describe('the divergent key range of two trees', () => {
+  test('is the exact key in a small tree, and a few keys in a large one', () => {
     const keys = keysOf(5000)
     const landmarks = (rig: StoreRig): ChecksumSamples => {
       const made = new ChecksumSamples()
@@ -103,7 +103,7 @@ describe('where trees part', () => {
     expect(parting).toEqual({ after: keys[3999], upTo: keys[4007] })
   })
 
-  test('is found between trees of any two sizes', () => {
+  test('contains the first difference for trees of any two sizes', () => {
     const keys = keysOf(2100)
     fc.assert(
       fc.property(fc.nat({ max: 2099 }), fc.nat({ max: 2099 }), fc.nat({ max: 2099 }), (one, other, odd) => {
@@ -121,7 +121,7 @@ describe('where trees part', () => {
   })
 })
 
-test('long values are hashed a few at a time, and give the digest and landmarks of 1.3.0', () => {
+test('long values are hashed in small steps, with the same digest and checksum samples as in 1.3.0', () => {
   const { store } = treeOf(keysOf(1500), (key) => (key.endsWith('0') ? 'x'.repeat(100_000) : key))
   const landmarks = new ChecksumSamples()
   const steps = store.digestSteps(landmarks)

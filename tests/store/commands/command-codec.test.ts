@@ -1,4 +1,4 @@
-/** Commands as bytes. */
+/** Tests the binary encoding of commands. */
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -63,7 +63,7 @@ const FIELDS = {
 }
 const anyCommand = anyOf(FIELDS)
 
-test.for(Object.keys(COMMANDS))('%s is what it was after encoding and decoding', (kind) => {
+test.for(Object.keys(COMMANDS))('the %s command survives encoding and decoding', (kind) => {
   expect(FIELDS, 'say here what its fields can hold').toHaveProperty(kind)
   const by = maybe(fc.record({ timeMs: fc.maxSafeNat(), author: value }))
   fc.assert(
@@ -74,7 +74,7 @@ test.for(Object.keys(COMMANDS))('%s is what it was after encoding and decoding',
   )
 })
 
-test('a fence survives encoding, with or without a byline', () => {
+test('an auth fence survives encoding, with or without authorship', () => {
   const fence = fc.record({ authIndex: fc.maxSafeNat(), keysJson: value })
   const by = maybe(fc.record({ timeMs: fc.maxSafeNat(), author: value }))
   fc.assert(
@@ -87,7 +87,7 @@ test('a fence survives encoding, with or without a byline', () => {
   )
 })
 
-test('the encoding for new kinds carries all sorts of fields', () => {
+test('the generic encoding for new command kinds round-trips every field type', () => {
   fc.assert(
     fc.property(anyCommand, (command) => {
       const writer = new ByteWriter()
@@ -100,17 +100,17 @@ test('the encoding for new kinds carries all sorts of fields', () => {
 /** A command of each kind, with the bytes that stored logs of format 3 have. */
 const RELEASED = JSON.parse(readFileSync(join(import.meta.dirname, 'released-commands.json'), 'utf8'))
 
-test('released bytes stay as they are', () => {
+test('the encoding of released commands does not change', () => {
   for (const { command, hex } of RELEASED)
     expect(Buffer.from(encodeCommand(command)).toString('hex'), command.kind).toBe(hex)
 })
 
-test('a kind that no release knows has a level that no release has', () => {
+test('only released command kinds are available at released feature levels', () => {
   const known = Object.keys(COMMANDS).filter((kind) => COMMANDS[kind].level <= FeatureLevel.transactions)
   expect(known).toEqual(RELEASED.map(({ command }) => command.kind))
 })
 
-test('earlier bytes stay as they are while later commands are encoded', () => {
+test('an encoded command is not overwritten when later commands are encoded', () => {
   fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 20 }), (commands) => {
       expect(commands.map((each) => encodeCommand(each)).map(decodeCommand)).toEqual(commands)
@@ -118,7 +118,7 @@ test('earlier bytes stay as they are while later commands are encoded', () => {
   )
 })
 
-test('a value of megabytes is encoded and decoded', () => {
+test('a multi-megabyte value survives encoding and decoding', () => {
   const command: Command = {
     kind: 'set',
     path: '/k',
@@ -130,13 +130,13 @@ test('a value of megabytes is encoded and decoded', () => {
   expect(decodeCommand(encodeCommand(command))).toEqual(command)
 })
 
-test('a command that is refused leaves nothing in front of the next', () => {
+test('a command that fails to encode does not corrupt the next one', () => {
   const next: Command = { kind: 'advanceIndex', to: 7 }
   expect(() => encodeCommand({ kind: 'advanceIndex', to: -1 })).toThrow('index')
   expect(decodeCommand(encodeCommand(next))).toEqual(next)
 })
 
-test('an index that leaves no room for steps, or is none, is never proposed', () => {
+test('advanceIndex with an invalid or too large index fails to encode', () => {
   for (const to of [ADVANCED_INDEX_MAX + 1, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY]) {
     expect(() => encodeCommand({ kind: 'advanceIndex', to })).toThrow('index')
   }
@@ -147,7 +147,7 @@ const known = encodeCommand({ kind: 'expire', term: 7 })
 test.each([
   ['version', 0],
   ['code', 1],
-])('an unknown %s says that a newer muster is needed', (_what, at) => {
+])('decoding an unknown %s fails with "needs a newer muster"', (_what, at) => {
   const bytes = Buffer.from(known)
   bytes[at] = 99
   expect(() => decodeCommand(bytes)).toThrow(
@@ -158,7 +158,7 @@ test.each([
   )
 })
 
-test('bytes that are cut short, or too many, are damaged', () => {
+test('truncated or trailing bytes fail with MUSTER_DATA_DAMAGED', () => {
   const damaged = expect.objectContaining({ code: 'MUSTER_DATA_DAMAGED' })
   for (let length = 0; length < known.length; length += 1) {
     expect(() => decodeCommand(known.subarray(0, length))).toThrow(damaged)

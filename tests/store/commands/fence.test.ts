@@ -28,7 +28,7 @@ test.for([
   ['its record, by a removal', false, (auth) => auth.put({ key: 'users/ann', value: undefined })],
   ['the flag, to enabled', false, (auth) => auth.enable()],
   ['the flag, to disabled', true, (auth) => auth.put({ key: 'enabled', value: 'false' })],
-])('after a change of %s, a write passes: %s', ([, passes, change]) => {
+])('after a change to the auth data (%s), a previously authorized write is applied: %s', ([, passes, change]) => {
   const { auth, store, fence, apply } = start()
   change(auth)
   const { storeIndex } = store
@@ -36,23 +36,23 @@ test.for([
   expect(store.storeIndex).toBe(storeIndex + Number(passes))
 })
 
-test('a write is refused if its proposer had not yet applied the level of fences', () => {
+test('a write encoded below the fences feature level is rejected once that level is active', () => {
   const { fence, apply } = start()
   expect(apply({ ...command.set('/k'), fence }, FeatureLevel.access)).toMatchObject({ ok: false, code: 110 })
 })
 
-test('below that level a write has the bytes and the outcome that it has in 1.3.0', () => {
+test('below the fences feature level, a write has the same encoding and outcome as in 1.3.0', () => {
   const { auth, fence, apply } = start(FeatureLevel.access)
   auth.user('ann', [])
   expect(encodeCommand({ ...command.set('/k'), fence }, FeatureLevel.access)).toEqual(encodeCommand(command.set('/k')))
   expect(apply({ ...command.set('/k'), fence }).ok).toBe(true)
 })
 
-test("a member's own write passes", () => {
+test("a member's internal write, which has no fence, is applied", () => {
   expect(start().apply(command.set('/k')).ok).toBe(true)
 })
 
-test('a renewal that is fenced off does not hold up the others of its entry', () => {
+test('a renewal rejected by its auth fence does not affect the other renewals in its entry', () => {
   const { auth, store, fence, apply } = start()
   for (const key of ['/a', '/b']) apply(command.set(key, '', { ttl: ttl(1) }))
   auth.user('ann', [])

@@ -1,4 +1,7 @@
-/** What is refused when there is no room, and what must go on: above all whatever keeps a service alive. */
+/**
+ * Tests which commands grow the store and so are rejected when it is full. Other commands must keep working, above all those that keep a
+ * service registered.
+ */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseKeysRequest } from '../../../src/http/keys/parse.ts'
@@ -41,31 +44,31 @@ test.for([
   ['PUT /web/a?value=longer-than-it-was&prevExist=false', false],
   ['PUT /web/none?value=x&prevExist=true', false],
   ['PUT /web/none?value=x&prevValue=y', false],
-] as const)('%s: %s', ([line, grows]) => {
+] as const)('the request %s grows the store: %s', ([line, grows]) => {
   expect(growsStore(commandOf(line), member.store.tree)).toBe(grows)
   expect(addedBytes(commandOf(line), member.store.tree) > 0).toBe(grows)
 })
 
-test('a value of the same length takes more memory if it has a wide character, and a deep key takes its directories', () => {
+test('the size estimate accounts for wide characters and for the parent directories of a deep key', () => {
   const { tree } = member.store
   expect(addedBytes(commandOf('PUT /web/a?value=1.2.3.%E2%82%AC'), tree)).toBe(7)
   expect(addedBytes(commandOf(`PUT ${'/a'.repeat(250)}?value=x`), tree)).toBeGreaterThan(230 * 1024)
 })
 
-test('a refresh that turns a file into a directory takes the memory of one', () => {
+test('a refresh that turns a file into a directory counts the memory of a directory', () => {
   const { tree } = member.store
   expect(addedBytes(commandOf('PUT /web/a?refresh=true&ttl=60&dir=true'), tree)).toBe(507)
   expect(addedBytes(commandOf('PUT /web/none?refresh=true&ttl=60&dir=true'), tree)).toBe(0)
 })
 
-test('users and members are looked after all the same', () => {
+test('auth and membership commands never count as growing the store', () => {
   const { tree } = new StateMachine()
   const putMember = { kind: 'putMember', id: '1', peerUrls: [], name: 'a', clientUrls: [] } as const
   expect(growsStore(putMember, tree)).toBe(false)
   expect(growsStore({ kind: 'auth', prevAuthIndex: 0, puts: [{ key: 'users/a', value: '{}' }] }, tree)).toBe(false)
 })
 
-test(`a transaction never adds more than it was counted for, whatever its changes do to each other (TEST_SEED=${SEED})`, () => {
+test(`a transaction never adds more bytes than estimated, however its changes interact (TEST_SEED=${SEED})`, () => {
   const path = fc.array(fc.constantFrom('/a', '/b'), { minLength: 1, maxLength: 3 }).map((names) => names.join(''))
   const change = fc
     .tuple(path, fc.constantFrom('', 'x'.repeat(5000)), fc.boolean())

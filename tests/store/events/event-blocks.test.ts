@@ -1,4 +1,4 @@
-/** Where a block of events ends, and which blocks the window keeps. */
+/** Tests how events are split into blocks, and which blocks the history window keeps. */
 import { describe, expect, test } from 'vitest'
 import type { Event } from '../../../src/store/events/event.ts'
 import { blocksOf, EventWindow, lastIndexOf, rowBytes } from '../../../src/store/events/event-blocks.ts'
@@ -10,8 +10,8 @@ function small(count: number): Event[] {
   return Array.from({ length: count }, (_, at) => rig.do(command.create(`/${100 + at}`, 'v'.repeat(32))))
 }
 
-describe('blocks', () => {
-  test('end with the event that reaches the bound, and have each event once, with its entry', () => {
+describe('event blocks', () => {
+  test('end with the event that reaches the size limit, and hold each event once with its entry index', () => {
     const events = small(7)
     expect(blocksOf(events, [11, 12, 13, 14, 15, 16, 17], 300)).toEqual([
       { events: events.slice(0, 3), entryIndexes: [11, 12, 13], bytes: 300 },
@@ -20,21 +20,21 @@ describe('blocks', () => {
     ])
   })
 
-  test('count the previous value too', () => {
+  test("count an event's previous value towards their size", () => {
     const rig = new StoreRig()
     const events = ['v'.repeat(300_000), '', ''].map((value) => rig.do(command.set('/k', value)))
     expect(blocksOf(events).map(lastIndexOf)).toEqual([1, 2, 3])
   })
 
-  test('of no events are none', () => {
+  test('are not created for an empty event list', () => {
     expect(blocksOf([])).toEqual([])
   })
 })
 
-describe('the window', () => {
+describe('the history window', () => {
   const newOf = (events) => ({ events, entryIndexes: [], sizes: events.map(rowBytes) })
 
-  test('makes no block of new events that have left it already', () => {
+  test('creates no block for new events that are already outside the window', () => {
     const blocks = new EventWindow(1600).add(newOf(small(7)), 3)
     expect(blocks.map(({ events }) => events.map(({ index }) => index))).toEqual([
       [4, 5],
@@ -42,7 +42,7 @@ describe('the window', () => {
     ])
   })
 
-  test('that is small makes blocks of an eighth of itself, and loses the oldest whole', () => {
+  test('uses blocks of an eighth of its size when it is small, and drops the oldest block whole', () => {
     const window = new EventWindow(1600)
     const events = small(17)
     expect(window.add(newOf(events.slice(0, 16)), 0).map(lastIndexOf)).toEqual([2, 4, 6, 8, 10, 12, 14, 16])
@@ -51,7 +51,7 @@ describe('the window', () => {
     expect(window.trim(0)).toBe(2)
   })
 
-  test('has the room of blocks that hold nothing wanted, and counts one that is partly wanted', () => {
+  test('frees the space of fully expired blocks, and still counts a partly expired one', () => {
     const window = new EventWindow(250)
     window.addExisting(1, 10, 100)
     window.addExisting(11, 20, 100)
@@ -69,7 +69,7 @@ describe('the window', () => {
     expect(window.trim(0)).toBe(1)
   })
 
-  test('takes blocks in order only', () => {
+  test('rejects a block that overlaps the previous one', () => {
     const window = new EventWindow(1000)
     window.addExisting(1, 5, 1)
     expect(() => window.addExisting(5, 6, 1)).toThrow('follow each other')

@@ -1,4 +1,4 @@
-/** The window of events: exact by count, bounded by bytes, in memory and on disk. */
+/** Tests the event history: an exact limit by count and a bound by bytes, in memory and on disk. */
 
 import { describe, expect, test } from 'vitest'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits } from '../../../src/store/options.ts'
@@ -20,8 +20,8 @@ async function indexesOnDisk(disk: SavedStore): Promise<number[]> {
   return runs.flatMap(([first, last]) => Array.from({ length: last - first + 1 }, (_, at) => first + at))
 }
 
-describe('by count', () => {
-  test('with 1,000 events the oldest usable index is C-999, whatever turns the events came in', () => {
+describe('the event count limit', () => {
+  test('with a limit of 1,000, the oldest watchable index is the current index minus 999, whatever the batching', () => {
     for (const turn of [1, 7, 64, 5000]) {
       const rig = rigWith({ eventsMax: 1000 })
       for (let at = 1; at <= 2500; at += 1) {
@@ -32,7 +32,7 @@ describe('by count', () => {
     }
   })
 
-  test('refreshes and bookkeeping move the index and take no slot', () => {
+  test('refreshes and membership changes advance the index without using a history slot', () => {
     const rig = rigWith({ eventsMax: 3 })
     for (let at = 0; at < 3; at += 1) rig.do(command.set('/k', 'v'))
     for (let at = 0; at < 5; at += 1) rig.do(command.set('/k', '', { refresh: true, ttl: ttl(1000) }))
@@ -42,7 +42,7 @@ describe('by count', () => {
     expect([oldest(rig), rig.store.storeIndex]).toEqual([2, 10])
   })
 
-  test('blocks that hold nothing wanted go with the next checkpoint', async () => {
+  test('blocks with only expired events are deleted at the next checkpoint', async () => {
     const disk = new SavedStore()
     const rig = rigWith({ eventsMax: 20 })
     for (let at = 1; at <= 200; at += 1) {
@@ -57,8 +57,8 @@ describe('by count', () => {
   })
 })
 
-describe('by bytes', () => {
-  test('the oldest blocks go, whole, and what was in them can no longer be looked back to', async () => {
+describe('the history byte limit', () => {
+  test('the oldest blocks are dropped whole, and their events can no longer be watched', async () => {
     const disk = new SavedStore()
     const rig = rigWith({ eventsBytesMax: 10_000 })
     for (let at = 1; at <= 100; at += 1) {
@@ -79,7 +79,7 @@ describe('by bytes', () => {
     expect(oldest(rig)).toBe(1)
   })
 
-  test('many large events make several blocks', async () => {
+  test('many large events are split across several blocks', async () => {
     const disk = new SavedStore()
     const rig = rigWith({})
     for (let at = 1; at <= 30; at += 1) rig.do(command.create(`/k${at}`, 'v'.repeat(200_000)))
@@ -89,8 +89,8 @@ describe('by bytes', () => {
   })
 })
 
-describe('in memory', () => {
-  test('is bounded by count and by bytes once the disk has them', () => {
+describe('the in-memory history', () => {
+  test('is bounded by count and by bytes once the events are on disk', () => {
     const rig = rigWith({ memoryEventsMax: 50, memoryBytesMax: 20_000 })
     for (let at = 0; at < 500; at += 1) rig.do(command.create(`/a${at}`, 'v'))
     rig.store.captureCheckpoint().saved()
@@ -103,7 +103,7 @@ describe('in memory', () => {
     expect(rig.store.history.length).toBe(1000)
   })
 
-  test('keeps what the disk does not have yet, also when a cut has taken it', () => {
+  test('keeps events until they are on disk, even after a checkpoint has captured them', () => {
     const rig = rigWith({ memoryEventsMax: 10 })
     for (let at = 0; at < 100; at += 1) rig.do(command.set('/k', 'v'))
     const cut = rig.store.captureCheckpoint()

@@ -1,9 +1,9 @@
-/** Runs of indexes behave as the list of those indexes does. */
+/** Tests that `IndexRuns` behaves like a plain list of its indexes. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { IndexRuns } from '../../../src/store/events/index-runs.ts'
 
-test('adding, dropping and keeping the newest do what they do to a list', () => {
+test('add, dropTo and keepNewest behave like the same operations on a plain list', () => {
   const small = fc.nat({ max: 6 })
   fc.assert(
     fc.property(
@@ -31,7 +31,7 @@ test('adding, dropping and keeping the newest do what they do to a list', () => 
   )
 })
 
-test('an index that does not rise is refused', () => {
+test('adding an index that is not above the last one throws', () => {
   const runs = new IndexRuns()
   runs.add(3, 5)
   expect(() => runs.add(5, 6)).toThrow('numbered upwards')

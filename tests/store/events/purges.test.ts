@@ -1,4 +1,4 @@
-/** Between a purge and the checkpoint that rewrites the past, no reader sees what was purged. */
+/** Tests that no reader sees purged events between a purge and the checkpoint that rewrites the history. */
 import { expect, test } from 'vitest'
 import { readPastEvents } from '../../../src/replica/requests/past-events.ts'
 import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
@@ -7,7 +7,7 @@ import { command, StoreRig } from '../../support/store-rig.ts'
 
 const by = { timeMs: 1, author: 'ann' }
 
-test('events in memory and on the disk are left out for people and for snapshots, and neighbours stay', async () => {
+test('purged events in memory and on disk are hidden from history reads and snapshots, and other keys remain', async () => {
   const rig = new StoreRig()
   const { store } = rig
   rig.apply({ kind: 'raiseLevel', to: FeatureLevel.access })

@@ -1,4 +1,4 @@
-/** Files that a start leaves packed: nobody can tell them from nodes, and their number is bounded. */
+/** Tests files that stay packed (not yet decoded) after startup. They behave exactly like ordinary nodes, and their number is bounded. */
 
 import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -63,7 +63,7 @@ function packedIn(store: StateMachine, path: string): number {
 const ROOMY: PackingBounds = { filesMax: 1000, bytesMax: 10_000 }
 const NUMBERS = Array.from({ length: 50 }, (_, at) => `${at}`)
 
-test('a packed store does what an unpacked one does, whatever is asked of it and whenever it is unpacked', () => {
+test('a store with packed files behaves like an unpacked one under random commands and unpacking', () => {
   const files = fc
     .array(anyPath, { minLength: 10, maxLength: 40 })
     .map((paths) => paths.map((path) => command.set(path, path)))
@@ -102,7 +102,7 @@ test('a packed store does what an unpacked one does, whatever is asked of it and
   expect(packed).toBeGreaterThan(0)
 })
 
-test('each file is found by its name, and only that one is unpacked', () => {
+test('looking up a packed file by name unpacks only that file', () => {
   const store = rebuild(rowsOf(NUMBERS), ROOMY)
   for (const name of ['', '-', '4a', '50', 'ä']) expect(store.tree.find(`/d/${name}`)).toBeUndefined()
   // The first file of a directory is a node from the start.
@@ -112,7 +112,7 @@ test('each file is found by its name, and only that one is unpacked', () => {
   }
 })
 
-test('the directories above know the newest index of files that are still packed', () => {
+test('ancestor directories track the newest index of files that are still packed', () => {
   const rig = new StoreRig()
   for (const name of [...NUMBERS, '25']) rig.do(command.set(`/top/d/${name}`, name))
   rig.do(command.update('/top/d/30', 'changed'))
@@ -120,14 +120,14 @@ test('the directories above know the newest index of files that are still packed
   expect([store.tree.find('/top')?.children?.newestIndex, packedIn(store, '/top/d')]).toEqual([52, 49])
 })
 
-test('a packed file that is replaced or taken away without a look does not come back', () => {
+test('a packed file that is replaced or removed without being read does not reappear', () => {
   const children = rebuild(rowsOf(['0', '1', '2']), ROOMY).tree.find('/d')?.children
   children?.set('1', makeFile('/d/1', 'new', 9, 9, 0, 0))
   children?.delete('2')
   expect(children?.visible().map(({ value }) => value)).toEqual(['0', 'new'])
 })
 
-test('hidden files, directories, files with a TTL and names beyond ASCII become nodes at once', () => {
+test('hidden files, directories, files with a TTL and non-ASCII names are never packed', () => {
   const rig = new StoreRig()
   for (const name of ['0', '_hidden', 'plain', 'ä', '\u{1f600}', '\uffff']) rig.do(command.set(`/d/${name}`, 'v'))
   rig.do(command.set('/d/dir', '', { dir: true }))
@@ -137,7 +137,7 @@ test('hidden files, directories, files with a TTL and names beyond ASCII become 
   expect(store.digest()).toBe(rig.store.digest())
 })
 
-test('what a removed directory left on the disk does not come back in a new one', () => {
+test('leftover rows of a removed directory do not reappear in a new directory with the same name', () => {
   const rig = new StoreRig()
   rig.do(command.set('/d/old', 'v'))
   const left = cutRows(rig.store)
@@ -150,7 +150,7 @@ test('what a removed directory left on the disk does not come back in a new one'
 test.each([
   ['hidden', '_', ROOMY],
   ['beyond the bound in bytes', '', { ...ROOMY, bytesMax: 30 }],
-])('rows that are %s are not looked at again for each row in front of them', (_, mark, bounds) => {
+])('rows that are %s are not rescanned for every preceding row', (_, mark, bounds) => {
   const rows = rowsOf(Array.from({ length: 500 }, (_, at) => `${mark}${at}`))
   const look = vi.spyOn(rowFormat, 'createdIndexOfPermanentFile')
   onTestFinished(() => look.mockRestore())
@@ -159,7 +159,7 @@ test.each([
   expect(look.mock.calls.length).toBeLessThanOrEqual(2 * rows.length)
 })
 
-test('a row that holds no node is refused at the start, and not when it is asked for', () => {
+test('a malformed node row is rejected at startup, not on first access', () => {
   const key = nodeKey(new ByteWriter(), '/d/7')
   for (const value of [
     Buffer.alloc(3),
@@ -173,13 +173,13 @@ test('a row that holds no node is refused at the start, and not when it is asked
 test.each([
   ['files', { ...ROOMY, filesMax: 7 }, 7],
   ['bytes', { ...ROOMY, bytesMax: 30 }, 2],
-])('rows beyond the bound in %s become nodes', (_, bounds, count) => {
+])('rows beyond the packing limit in %s are decoded into nodes', (_, bounds, count) => {
   const store = rebuild(rowsOf(NUMBERS), bounds)
   expect(packedIn(store, '/d')).toBe(count)
   expect(store.digest()).toBe(rebuild(rowsOf(NUMBERS)).digest())
 })
 
-test('a start packs files, and the member unpacks them all by itself', async () => {
+test('files are packed at startup and then all unpacked in the background', async () => {
   const names = Array.from({ length: 2500 }, (_, at) => `${at}`)
   const directory = await scratchDir()
   const before = await Database.open(directory)

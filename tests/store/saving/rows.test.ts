@@ -1,4 +1,4 @@
-/** Rows: keys in the right order, values that come back, damage that is noticed. */
+/** Tests the row encoding: key order, round trips of values, and detection of corruption. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ByteReader, ByteWriter } from '../../../src/store/bytes.ts'
@@ -29,8 +29,8 @@ const text = fc.string({ unit: 'grapheme', maxLength: 30 })
 const index = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER })
 const stamp = fc.integer({ min: -(2 ** 50), max: 2 ** 50 })
 
-describe('nodes', () => {
-  test('a file comes back as it was', () => {
+describe('node rows', () => {
+  test('a file survives encoding and decoding', () => {
     const file = fc.tuple(text, text, index, index, fc.integer({ min: 0, max: 3 }), stamp)
     fc.assert(
       fc.property(file, ([name, value, created, modified, deadline, expiration]) => {
@@ -40,12 +40,12 @@ describe('nodes', () => {
     )
   })
 
-  test('a directory comes back empty', () => {
+  test('an empty directory survives encoding and decoding', () => {
     const node = makeDirectory('/d', 7, 50, 60, new Children())
     expect(decodeNode('/d', encodeNode(new ByteWriter(), node))).toEqual(node)
   })
 
-  test('the path is in the key, and a parent comes before its children', () => {
+  test('the row key contains the path, and a parent sorts before its children', () => {
     const writer = new ByteWriter()
     fc.assert(
       fc.property(text, text, (parent, child) => {
@@ -58,7 +58,7 @@ describe('nodes', () => {
   })
 
   test.each([[[]], [[0]], [[99, 0, 0, 0, 0, 0, 0, 0, 0]], [[1, 0x7f, 0xf8, 0, 0, 0, 0, 0, 0]]])(
-    'the bytes %j are damaged',
+    'decoding the bytes %j fails with MUSTER_DATA_DAMAGED',
     (bytes) => {
       expect(() => decodeNode('/k', Buffer.from(bytes))).toThrow(
         expect.objectContaining({ code: 'MUSTER_DATA_DAMAGED' }),
@@ -67,7 +67,7 @@ describe('nodes', () => {
   )
 })
 
-describe('marks', () => {
+describe('the state metadata row', () => {
   const marks: StateMetadata = {
     appliedIndex: 12,
     appliedTerm: 3,
@@ -77,18 +77,18 @@ describe('marks', () => {
     counters: { ...zeroCounters(), getsFail: 4, expireCount: 9 },
   }
 
-  test('come back as they were', () => {
+  test('survives encoding and decoding', () => {
     expect(decodeStateMetadata(encodeStateMetadata(new ByteWriter(), marks))).toEqual(marks)
   })
 
-  test('of a newer version are refused as such', () => {
+  test('fails with MUSTER_DATA_FORMAT_NEWER if it has a newer version', () => {
     const value = Buffer.from(encodeStateMetadata(new ByteWriter(), marks))
     value[0] = 2
     expect(() => decodeStateMetadata(value)).toThrow(expect.objectContaining({ code: 'MUSTER_DATA_FORMAT_NEWER' }))
   })
 })
 
-describe('events', () => {
+describe('event rows', () => {
   const view = fc.record({
     key: fc.constant('/key'),
     value: fc.option(text, { nil: undefined }),
@@ -115,7 +115,7 @@ describe('events', () => {
       makeEvent(fields.node.modifiedIndex, fields.action, fields.node, fields.prevNode, fields.created, false),
     )
 
-  test('come back as they were, and their indexes without decoding them', () => {
+  test('events survive encoding and decoding, and their indexes can be read from the header alone', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(event, fc.constantFrom(1, 1, 2, 2 ** 40)), { maxLength: 8 }), (steps) => {
         let index = 0
@@ -132,7 +132,7 @@ describe('events', () => {
     )
   })
 
-  test('keys order as indexes do', () => {
+  test('row keys sort in index order', () => {
     fc.assert(
       fc.property(index, index, (a, b) => {
         expect(Buffer.compare(eventKey(a), eventKey(b))).toBe(Math.sign(a - b))
@@ -141,7 +141,7 @@ describe('events', () => {
     )
   })
 
-  test('cut short are damaged', () => {
+  test('a truncated row fails with MUSTER_DATA_DAMAGED', () => {
     const value = encodeEvents(new ByteWriter(), fc.sample(event, 3))
     for (let length = 1; length < value.length; length += 1) {
       expect(() => decodeEvents(value.subarray(0, length))).toThrow(
@@ -151,7 +151,7 @@ describe('events', () => {
   })
 })
 
-test('pieces of a writer stay as they are, across its blocks', () => {
+test('buffers returned by ByteWriter are not overwritten by later writes', () => {
   fc.assert(
     fc.property(fc.array(fc.string({ unit: 'grapheme', maxLength: 2000 }), { maxLength: 100 }), (texts) => {
       const writer = new ByteWriter()
@@ -172,7 +172,7 @@ test('pieces of a writer stay as they are, across its blocks', () => {
   )
 })
 
-test('a queue of numbers gives back what went in, in order', () => {
+test('NumberQueue returns numbers in insertion order', () => {
   fc.assert(
     fc.property(fc.array(fc.option(fc.integer()), { maxLength: 400, size: 'max' }), (steps) => {
       const queue = new NumberQueue()

@@ -1,4 +1,4 @@
-/** Snapshots: bounded chunks, and nothing of a damaged one is kept. */
+/** Tests that snapshots are sent in bounded chunks, and that nothing of a corrupt snapshot is kept. */
 import { describe, expect, test } from 'vitest'
 import { StoreError } from '../../../src/store/errors.ts'
 import { CHUNK_BYTES_MAX, receiveState, sendState } from '../../../src/store/saving/snapshot.ts'
@@ -22,8 +22,8 @@ async function* inPieces(bytes: Buffer, size: number): AsyncIterable<Buffer> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size)
 }
 
-describe('sending', () => {
-  test('cuts chunks of at most 256 KiB, also where one value is larger', async () => {
+describe('sending a snapshot', () => {
+  test('produces chunks of at most 256 KiB, even when a single value is larger', async () => {
     const { chunks } = await source((rig) => {
       some(rig)
       rig.do(command.set('/large', 'x'.repeat(1_000_000)))
@@ -32,7 +32,7 @@ describe('sending', () => {
     expect(chunks.length).toBeGreaterThan(8)
   })
 
-  test('shows its moment, not what is written meanwhile', async () => {
+  test('sends the state at the time of capture, without later writes', async () => {
     const { rig } = await source(some)
     const digest = rig.store.digest()
     const chunks = chunksOf(rig.store)
@@ -42,14 +42,14 @@ describe('sending', () => {
     expect((await received(chunks)).digest()).toBe(digest)
   })
 
-  test('lets others have the loop after each chunk', async () => {
+  test('yields to the event loop between chunks', async () => {
     const { rig, chunks } = await source(some)
     let pauses = 0
     await received(sendState(rig.store.captureImage(), new SavedStore(), async () => void pauses++))
     expect(pauses).toBeGreaterThan(chunks.length / 3)
   })
 
-  test('needs no disk while memory has all past events, though the first index has none', async () => {
+  test('does not read the disk when all past events are in memory, even if the first indexes have no event', async () => {
     const rig = new StoreRig()
     rig.apply({ kind: 'skipIndex', to: 5 })
     rig.do(command.set('/k', 'v'))
@@ -58,7 +58,7 @@ describe('sending', () => {
     expect([store.digest(), store.history.length]).toEqual([rig.store.digest(), 1])
   })
 
-  test('fails once when past events are damaged, and then does without them', async () => {
+  test('fails once when past events are corrupt, and omits them on the next attempt', async () => {
     const disk = new SavedStore()
     const rig = new StoreRig({ history: limits({ memoryEventsMax: 5 }) })
     for (let at = 1; at <= 20; at += 1) rig.do(command.set('/k', String(at)))
@@ -73,8 +73,8 @@ describe('sending', () => {
   })
 })
 
-describe('staging', () => {
-  test.each([1, 13, 1000, 10_000_000])('takes chunks of %i bytes', async (size) => {
+describe('staging a snapshot', () => {
+  test.each([1, 13, 1000, 10_000_000])('accepts chunks of %i bytes', async (size) => {
     const { rig, chunks } = await source((filled) => {
       for (let at = 0; at < 40; at += 1) filled.do(command.set(`/k${at}`, 'v'.repeat(at)))
     })
@@ -83,14 +83,14 @@ describe('staging', () => {
     expect([store.digest(), store.marks, disk.nodeCount]).toEqual([rig.store.digest(), rig.store.marks, 40])
   })
 
-  test('an empty state is sent and taken too', async () => {
+  test('works for an empty state', async () => {
     const disk = new SavedStore()
     const store = await disk.receive(chunksOf(new StoreRig().store))
     expect([store.appliedIndex, disk.nodeCount]).toEqual([0, 0])
   })
 })
 
-describe('a damaged stream is refused, and nothing of it stays', () => {
+describe('receiving a broken snapshot stream', () => {
   async function refused(chunks: AsyncIterable<Buffer>): Promise<void> {
     const disk = new SavedStore()
     const live = new StoreRig()
@@ -101,7 +101,7 @@ describe('a damaged stream is refused, and nothing of it stays', () => {
     expect((await disk.restore()).digest()).toBe(live.store.digest())
   }
 
-  test('cut short anywhere', async () => {
+  test('fails and keeps nothing when the stream is truncated at any point', async () => {
     const { chunks } = await source((rig) => {
       for (let at = 0; at < 5; at += 1) rig.do(command.set(`/k${at}`, 'v'))
     })
@@ -110,7 +110,7 @@ describe('a damaged stream is refused, and nothing of it stays', () => {
     await refused(inPieces(bytes.subarray(0, bytes.length - 1), 50))
   })
 
-  test('with any bit turned', async () => {
+  test('fails and keeps nothing when a bit is flipped', async () => {
     const { chunks } = await source((rig) => {
       for (let at = 0; at < 5; at += 1) rig.do(command.set(`/k${at}`, 'v'))
     })
@@ -122,7 +122,7 @@ describe('a damaged stream is refused, and nothing of it stays', () => {
     }
   })
 
-  test('with bytes behind its end', async () => {
+  test('fails and keeps nothing when the stream has trailing bytes', async () => {
     const { chunks } = await source(some)
     await refused(inPieces(Buffer.concat([...chunks, Buffer.from('x')]), 100_000))
     await refused(
@@ -133,11 +133,11 @@ describe('a damaged stream is refused, and nothing of it stays', () => {
     )
   })
 
-  test('that is not a snapshot at all', async () => {
+  test('fails and keeps nothing when the data is not a snapshot', async () => {
     await refused(inPieces(Buffer.from('GET / HTTP/1.1\r\n\r\n'), 4))
   })
 
-  test('that ends with an error of its source, which is the cause', async () => {
+  test("fails with the source's error as the cause when the source throws", async () => {
     const { chunks } = await source(some)
     const gone = new Error('connection reset')
     const failing = async function* (): AsyncIterable<Buffer> {
@@ -148,7 +148,7 @@ describe('a damaged stream is refused, and nothing of it stays', () => {
     await expect(received(failing())).rejects.toMatchObject({ cause: gone })
   })
 
-  test('a failing disk is reported as such', async () => {
+  test('reports a disk failure as MUSTER_DISK_FAILED, not as a broken snapshot', async () => {
     const { chunks } = await source(some)
     const full = { add: () => Promise.reject(new StoreError('MUSTER_DISK_FAILED', 'no space')) }
     await expect(receiveState(inPieces(Buffer.concat(chunks), 1e6), full)).rejects.toMatchObject({

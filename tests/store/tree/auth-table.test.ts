@@ -1,4 +1,4 @@
-/** Users, roles and the auth flag as the auth command leaves them. */
+/** Tests how the auth command changes users, roles and the auth-enabled flag. */
 import { expect, test } from 'vitest'
 import type { AuthPut, Command } from '../../../src/store/commands/command.ts'
 import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'
@@ -11,7 +11,7 @@ function change(prevAuthIndex: number, ...puts: readonly AuthPut[]): Command {
 
 const user = (name: string, value: string | undefined): AuthPut => ({ key: `users/${name}`, value })
 
-test('before the first change there is nothing, and auth is off', () => {
+test('a new store has no users or roles, and auth is disabled', () => {
   const { store } = new StoreRig()
   expect([store.auth.enabled, store.auth.index, store.auth.names('users'), store.auth.count('roles')]).toEqual([
     false,
@@ -21,7 +21,7 @@ test('before the first change there is nothing, and auth is off', () => {
   ])
 })
 
-test('the first change takes four indexes more than its puts, each later put takes one', () => {
+test('each auth put uses one store index, and the first auth change uses four more', () => {
   const rig = new StoreRig()
   expect(rig.apply(change(0, user('a', 'A')))?.ok).toBe(true)
   expect([rig.store.storeIndex, rig.store.auth.index]).toEqual([5, 5])
@@ -30,7 +30,7 @@ test('the first change takes four indexes more than its puts, each later put tak
   expect([rig.store.auth.get('users', 'b'), rig.store.auth.get('roles', 'r')]).toEqual(['B', 'R'])
 })
 
-test('a first change without puts lays the ground and no more', () => {
+test('a first auth change without puts only initializes the auth data', () => {
   const rig = new StoreRig()
   rig.apply(change(0))
   expect([rig.store.storeIndex, rig.store.auth.index, rig.store.auth.enabled]).toEqual([4, 4, false])
@@ -38,7 +38,7 @@ test('a first change without puts lays the ground and no more', () => {
   expect([rig.store.storeIndex, rig.store.auth.index]).toEqual([4, 4])
 })
 
-test('a change that was computed from an older state changes nothing and is told so', () => {
+test('an auth change based on a stale auth index fails with error 101 and changes nothing', () => {
   const rig = new StoreRig()
   rig.apply(change(0, user('a', 'A')))
   const outcome = rig.apply(change(0, user('a', 'lost')))
@@ -47,7 +47,7 @@ test('a change that was computed from an older state changes nothing and is told
   expect(rig.store.storeIndex).toBe(5)
 })
 
-test('a change of keys in between does not make one of auth old', () => {
+test('a key write in between does not make an auth change stale', () => {
   const rig = new StoreRig()
   rig.apply(change(0, user('a', 'A')))
   rig.do(command.set('/k', 'v'))
@@ -56,13 +56,13 @@ test('a change of keys in between does not make one of auth old', () => {
   expect(rig.store.auth.index).toBe(7)
 })
 
-test('taking away what is not there takes its index all the same', () => {
+test('deleting a user that does not exist still uses a store index', () => {
   const rig = new StoreRig()
   rig.apply(change(0, user('nobody', undefined)))
   expect(rig.store.auth.index).toBe(5)
 })
 
-test('no change makes an event, moves a counter or wakes a watcher', () => {
+test('an auth change creates no event, changes no counter and wakes no watcher', () => {
   const rig = new StoreRig()
   let woken = 0
   rig.store.watchers.watch({
@@ -82,7 +82,7 @@ test('no change makes an event, moves a counter or wakes a watcher', () => {
   expect([woken, rig.store.history.length, Object.values(counters).every((count) => count === 0)]).toEqual([0, 0, true])
 })
 
-test('the flag is what it was last set to', () => {
+test('the auth-enabled flag can be turned on and off', () => {
   const rig = new StoreRig()
   rig.apply(change(0, { key: 'enabled', value: 'true' }))
   expect(rig.store.auth.enabled).toBe(true)
@@ -90,7 +90,7 @@ test('the flag is what it was last set to', () => {
   expect(rig.store.auth.enabled).toBe(false)
 })
 
-test('a name that holds a slash, or none, is nobody', () => {
+test('looking up an empty or path-like user name finds no user', () => {
   const rig = new StoreRig()
   rig.apply(change(0, user('a', 'A')))
   for (const name of ['', 'a/', '/a', 'a/b', '../users/a', '.', '..']) {
@@ -98,12 +98,12 @@ test('a name that holds a slash, or none, is nobody', () => {
   }
 })
 
-test('what is no record of ours is a bug, and stops the member', () => {
+test('an auth put outside users, roles and the enabled flag throws', () => {
   const rig = new StoreRig()
   expect(() => rig.apply(change(0, { key: 'members/1', value: '' }))).toThrow('records and the flag')
 })
 
-test('a restart and a snapshot bring users, roles and the flag along', async () => {
+test('users, roles and the auth-enabled flag survive a restart and a snapshot', async () => {
   const rig = new StoreRig()
   rig.apply(change(0, user('a', 'A'), user('b', 'B'), { key: 'enabled', value: 'true' }))
   rig.apply(change(7, user('b', undefined)))
@@ -118,7 +118,7 @@ test('a restart and a snapshot bring users, roles and the flag along', async () 
   expect([other.store.auth.enabled, other.store.auth.index, other.store.auth.get('users', 'a')]).toEqual([true, 8, 'A'])
 })
 
-test('its bytes stay as they are, for they stand in logs', () => {
+test('the encoding of the auth command is stable, because logs store it', () => {
   const sent = change(12, user('a', 'A'), user('b', undefined))
   const bytes = '010a402800000000000000000002010000000775736572732f610000000141000000000775736572732f62'
   expect(Buffer.from(encodeCommand(sent)).toString('hex')).toBe(bytes)

@@ -1,4 +1,4 @@
-/** A directory's children behave as a Map by name does, also where the hashes of names collide. */
+/** Tests that a directory's children behave like a Map keyed by name, even when name hashes collide. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ChangedNodes } from '../../../src/store/tree/changed-nodes.ts'
@@ -17,7 +17,7 @@ function collidingNames(): readonly string[] {
   throw new Error('a million names have a million hashes')
 }
 
-test('any order of hanging and unhanging leaves what it leaves in a Map, in the same order', () => {
+test('any sequence of inserts and removals gives the same contents and order as a Map', () => {
   // With this seed, zeros in front do not change a hash: three names share one, and each is the end of the next.
   const alike = ['a', '\0a', '\0\0a']
   expect(new Set(alike.map((name) => hashName(name, 0))).size).toBe(1)
@@ -48,7 +48,7 @@ test('any order of hanging and unhanging leaves what it leaves in a Map, in the 
   )
 })
 
-test('changed paths whose hashes collide each get their row, with their last node', () => {
+test('changed paths with colliding hashes are tracked separately, each with its latest node', () => {
   const [one = '', other = ''] = collidingNames()
   const node = makeFile(one, 'v', 1, 1, 0, 0)
   const changed = new ChangedNodes()

@@ -1,4 +1,4 @@
-/** The expiry heap against a sorted list. */
+/** Compares the expiry heap with a sorted list. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ExpiryHeap } from '../../../src/store/tree/expiry.ts'
@@ -8,7 +8,7 @@ function node(key: number, deadlineMs: number): Node {
   return makeFile(`/${key}`, 'v', 1, 1, deadlineMs, 0)
 }
 
-test('the first to fall due is that of a sorted list, through adding, replacing, renewing and removing', () => {
+test('the next node to expire matches a sorted list under random adds, replacements, renewals and removals', () => {
   const time = fc.nat({ max: 24 }).map((quarters) => 250 * quarters)
   const step = fc.record({ key: fc.nat({ max: 40 }), deadlineMs: time, untilMs: time, pop: fc.nat({ max: 3 }) })
   fc.assert(
@@ -45,7 +45,7 @@ test('the first to fall due is that of a sorted list, through adding, replacing,
   )
 })
 
-test('renewing a key for ever leaves nothing behind', () => {
+test('repeatedly replacing a key leaves no stale items in the heap', () => {
   const heap = new ExpiryHeap()
   let held = node(1, 1)
   heap.add(held)
@@ -58,13 +58,13 @@ test('renewing a key for ever leaves nothing behind', () => {
   expect(heap.peek()).toBe(held)
 })
 
-test('a node that is not in the heap is removed without harm', () => {
+test('removing a node that is not in the heap does nothing', () => {
   const heap = new ExpiryHeap()
   heap.remove(node(1, 1))
   expect(heap.peek()).toBeUndefined()
 })
 
-test('removing from one branch may bring up a node of another', () => {
+test('the heap stays ordered when a removal moves in a node from another branch', () => {
   const heap = new ExpiryHeap()
   const nodes = [1, 10, 2, 20, 21, 3, 4, 30, 31, 32, 33, 5, 6, 7, 8].map((deadlineMs, key) => node(key, deadlineMs))
   for (const each of nodes) heap.add(each)

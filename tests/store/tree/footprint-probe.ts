@@ -1,4 +1,7 @@
-/** Fills a tree with keys of one shape, and prints what they are counted as and what the heap grew by. Takes the MiB to fill, and needs `--expose-gc`. */
+/**
+ * Fills a tree with keys of one shape, and prints their estimated size and the actual heap growth. Takes the number of MiB to fill as its
+ * argument, and needs `--expose-gc`.
+ */
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 import type { SetCommand } from '../../../src/store/commands/command.ts'
 import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'

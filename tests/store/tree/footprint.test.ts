@@ -1,4 +1,4 @@
-/** The count of a tree's memory: close to the real heap, and the same however the tree came to be. */
+/** Tests that a tree's memory estimate is close to the real heap usage and does not depend on how the tree was built. */
 
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -27,7 +27,7 @@ function filled(): StoreRig {
   return rig
 }
 
-test('keys of every shape take about the memory that they are counted as', { timeout: 120_000 }, async () => {
+test('the memory estimate is close to the real heap usage for keys of every shape', { timeout: 120_000 }, async () => {
   const child = startChild(NODE, ['--expose-gc', join(ROOT, 'tests/store/tree/footprint-probe.ts'), sized('12', '24')])
   expect({ code: (await child.exited).code, stderr: child.stderr }).toEqual({ code: 0, stderr: '' })
   const ratios = Object.entries(JSON.parse(child.stdout) as Record<string, number>)
@@ -35,7 +35,7 @@ test('keys of every shape take about the memory that they are counted as', { tim
   expect(ratios.filter(([, ratio]) => ratio < 0.5 || ratio > 1.2)).toEqual([])
 })
 
-test('the count follows every command, and no write adds more than was foreseen', () => {
+test('the running byte count matches a recount after every command, and no write exceeds its estimate', () => {
   fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 60 }), (commands) => {
       const rig = new StoreRig()
@@ -50,7 +50,7 @@ test('the count follows every command, and no write adds more than was foreseen'
   )
 })
 
-test('a start counts the files that it leaves packed, and exactly once they are unpacked', async () => {
+test('the byte count after startup is approximate for packed files and exact once they are unpacked', async () => {
   const { store } = filled()
   const disk = new SavedStore()
   await disk.save(store)
@@ -61,7 +61,7 @@ test('a start counts the files that it leaves packed, and exactly once they are 
   expect(tree.bytes).toBe(store.tree.bytes)
 })
 
-test('a snapshot is counted while it arrives, and given up as soon as it does not fit', async () => {
+test('an incoming snapshot is measured as it arrives and aborted as soon as it exceeds the memory limit', async () => {
   const { store } = filled()
   const stage = (admitSnapshot: (bytes: number) => boolean) => received(chunksOf(store), { admitSnapshot })
   expect((await stage(() => true)).tree.bytes).toBe(store.tree.bytes)
@@ -74,6 +74,6 @@ test('a snapshot is counted while it arrives, and given up as soon as it does no
   expect(most).toBeLessThan(store.tree.bytes / 2)
 })
 
-test('text never counts less than it takes on the disk', () => {
+test('the size estimate of text is never below its UTF-8 size on disk', () => {
   for (const length of [10, 10_000, 100_000]) expect(textBytes('語'.repeat(length))).toBe(3 * length)
 })

@@ -1,4 +1,4 @@
-/** Random commands: the store and a naive model of it answer alike, and hold the same afterwards. */
+/** Runs random commands against the store and a naive model, and checks that their results and final states match. */
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -69,7 +69,7 @@ function expectSame(rig: StoreRig, naive: NaiveStore): void {
   }
 }
 
-test('every outcome, event, listing, index and deadline is what a naive model says', () => {
+test('every outcome, event, listing, index and deadline matches a naive model', () => {
   fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 60, size: 'max' }), (steps) => {
       const rig = new StoreRig()

@@ -1,4 +1,4 @@
-/** Every error of every operation, and what success leaves behind. */
+/** Tests every error of every key operation, and the state after each successful one. */
 import { describe, expect, test } from 'vitest'
 import type { Command } from '../../../src/store/commands/command.ts'
 import { EXPIRED_COUNT_MAX } from '../../../src/store/commands/command.ts'
@@ -103,7 +103,7 @@ describe('every operation on every target', () => {
     ['CAD root', swapOut('/', { index: 3 }), '102 @6'],
     ['CAD differs', swapOut('/file', { index: 2, value: 'x' }), '101 [x != B] [2 != 1] @6'],
     ['CAD holds', swapOut('/file', { index: 1 }), 'compareAndDelete /file 7/1'],
-  ])('%s', (_what, asked, wanted) => {
+  ])('returns the expected event or error code for %s', (_what, asked, wanted) => {
     const rig = furnished()
     expect(answer(rig, asked)).toBe(wanted)
     expect(rig.store.storeIndex).toBe(/^\d/.test(wanted) ? 6 : 7)
@@ -117,7 +117,7 @@ describe('reading', () => {
     ['/dir/no/x', '100 /dir/no'],
     ['/file/x', '104 /file'],
     ['/dir/child/x/y', '104 /dir/child'],
-  ])('%s answers %s', (path, wanted) => {
+  ])('reading %s fails with error %s', (path, wanted) => {
     const found = furnished().store.tree.get(path)
     expect('ok' in found ? `${found.code} ${found.cause}` : found.key).toBe(wanted)
   })
@@ -132,8 +132,8 @@ describe('reading', () => {
   })
 })
 
-describe('what success leaves behind', () => {
-  test('missing parents are permanent directories with the index of the written node, and make no event', () => {
+describe('the effects of a write', () => {
+  test("missing parents are created as permanent directories at the write's index, without events", () => {
     const rig = new StoreRig()
     rig.do(command.set('/a/b/c', 'v', { ttl: ttl(1000) }))
     expect(rig.store.storeIndex).toBe(1)
@@ -143,19 +143,19 @@ describe('what success leaves behind', () => {
     }
   })
 
-  test('a refused write creates no parents', () => {
+  test('a rejected write creates no parent directories', () => {
     const rig = new StoreRig()
     expect(answer(rig, command.update('/a/b', 'v'))).toBe('100 /a @0')
     expect(rig.store.tree.find('/a')).toBeUndefined()
   })
 
-  test('SET shows the old node, value and indexes', () => {
+  test('the SET event includes the previous node with its value and indexes', () => {
     const event = furnished().do(command.set('/file', 'N'))
     expect(event.node).toMatchObject({ key: '/file', value: 'N', modifiedIndex: 7, createdIndex: 7 })
     expect(event.prevNode).toMatchObject({ key: '/file', value: 'B', modifiedIndex: 1, createdIndex: 1 })
   })
 
-  test('SET dir turns a file into a directory, whose event has no value and whose previous node is the file', () => {
+  test('SET with dir turns a file into a directory, and the event has the file as its previous node', () => {
     const rig = furnished()
     const event = rig.do(command.set('/file', 'ignored', { dir: true }))
     expect(event.node).toMatchObject({ dir: true, value: undefined })
@@ -164,13 +164,13 @@ describe('what success leaves behind', () => {
     expect(rig.store.tree.find('/file/in')?.value).toBe('x')
   })
 
-  test('UPDATE without a value blanks a file', () => {
+  test('UPDATE without a value sets a file to the empty string', () => {
     const rig = furnished()
     rig.do(command.update('/file'))
     expect(rig.store.tree.find('/file')?.value).toBe('')
   })
 
-  test('UPDATE of a directory shows the new index in its event and keeps the old one, and the children', () => {
+  test('UPDATE of a directory reports the new index in its event but keeps its stored index and children', () => {
     const rig = furnished()
     const event = rig.do(command.update('/dir', '', { ttl: ttl(9000) }))
     expect(event.node).toMatchObject({ dir: true, modifiedIndex: 7, createdIndex: 3, ttlSeconds: 9 })
@@ -179,7 +179,7 @@ describe('what success leaves behind', () => {
     expect(rig.store.tree.find('/dir/child')?.value).toBe('c')
   })
 
-  test('a removed node has no value and no expiration, the new index and the old createdIndex', () => {
+  test('the node in a delete event has the new index and the old createdIndex, but no value or expiration', () => {
     const event = furnished().do(command.remove('/plain'))
     expect(event.node).toEqual({
       key: '/plain',
@@ -193,14 +193,14 @@ describe('what success leaves behind', () => {
     expect(event.prevNode).toMatchObject({ value: 'p', expirationMs: WALL_MS + 5000, ttlSeconds: 5 })
   })
 
-  test('removing a directory is one step, and its children are gone with it', () => {
+  test('a recursive delete uses one store index and removes all children', () => {
     const rig = furnished()
     rig.do(command.remove('/dir', { recursive: true }))
     expect(rig.store.storeIndex).toBe(7)
     expect(answer(rig, command.update('/dir/child', 'x'))).toBe('100 /dir @7')
   })
 
-  test('a POST to a name that is taken answers 105', () => {
+  test('a POST whose generated key already exists fails with error 105', () => {
     const rig = new StoreRig()
     rig.do(command.set('/q/00000000000000000002', 'early'))
     expect(answer(rig, command.post('/q', 'v'))).toBe('105 /q/00000000000000000002 @1')
@@ -222,14 +222,14 @@ describe('time to live', () => {
     }
   })
 
-  test('the deadline is the stamp of the entry plus the TTL, and the TTL shown is rounded up', () => {
+  test("the deadline is the entry's timestamp plus the TTL, and the reported TTL is rounded up", () => {
     const rig = new StoreRig()
     rig.clockMs = 10_000
     expect(rig.do(command.set('/k', 'v', { ttl: ttl(1001) })).node.ttlSeconds).toBe(2)
     expect(rig.store.nextDeadlineMs()).toBe(11_001)
   })
 
-  test('a node whose time has passed is fully there until it is swept, with a negative TTL after a second', () => {
+  test('a node past its deadline exists until it is expired, and reports a negative TTL after a second', () => {
     const rig = new StoreRig()
     rig.do(command.set('/k', 'v', { ttl: ttl(1000) }))
     rig.clockMs = 1900
@@ -240,7 +240,7 @@ describe('time to live', () => {
     expect(rig.do(command.set('/k', 'y')).prevNode).toMatchObject({ value: 'v', ttlSeconds: -2 })
   })
 
-  test('an expiration before 2000 means none for SET, CREATE and POST, and counts for UPDATE and CAS', () => {
+  test('an expiration before the year 2000 is ignored by SET, CREATE and POST, but kept by UPDATE and CAS', () => {
     const nonsense = { ms: 5000, expirationMs: -1 }
     for (const asked of [command.set('/k', 'v', { ttl: nonsense }), command.create('/k', 'v', { ttl: nonsense })]) {
       const rig = new StoreRig()
@@ -258,7 +258,7 @@ describe('time to live', () => {
     }
   })
 
-  test('a TTL of nothing, or less, is due at once', () => {
+  test('a key with a zero or negative TTL is due to expire immediately', () => {
     for (const ms of [0, -1000]) {
       const rig = new StoreRig()
       rig.do(command.set('/k', 'v', { ttl: ttl(ms) }))
@@ -268,7 +268,7 @@ describe('time to live', () => {
     }
   })
 
-  test('expiring takes what is due, by deadline and then by key, one step and one event each', () => {
+  test('due keys expire in order of deadline and then key, each with its own index and event', () => {
     const rig = new StoreRig()
     for (const [key, ms] of [
       ['/c', 10],
@@ -292,7 +292,7 @@ describe('time to live', () => {
     expect(rig.store.nextDeadlineMs()).toBe(21)
   })
 
-  test('the end of a directory is one event, and the deadlines of what was in it end too', () => {
+  test('an expiring directory produces one event and clears the deadlines of its contents', () => {
     const rig = new StoreRig()
     rig.do(command.set('/d/x', 'v', { ttl: ttl(50) }))
     rig.do(command.update('/d', '', { ttl: ttl(40) }))
@@ -303,7 +303,7 @@ describe('time to live', () => {
     expect(rig.store.history.at(rig.store.history.positionOf(3))?.node).toMatchObject({ key: '/d', dir: true })
   })
 
-  test('what a removed directory held is skipped a little at a time, and never expires', () => {
+  test('deadlines of keys in a removed directory are discarded incrementally and produce no expire events', () => {
     const rig = new StoreRig()
     for (let at = 0; at < 2500; at += 1) rig.do(command.set(`/d/${at}`, 'v', { ttl: ttl(1000) }))
     rig.do(command.set('/live', 'v', { ttl: ttl(2000) }))
@@ -320,7 +320,7 @@ describe('time to live', () => {
     expect(rig.store.storeIndex).toBe(2502)
   })
 
-  test('what expires is the same however far sweeping has come', () => {
+  test('the same keys expire regardless of how far the cleanup of a removed directory has progressed', () => {
     const [swept, behind] = [new StoreRig(), new StoreRig()]
     for (const rig of [swept, behind]) {
       for (let at = 0; at < 2500; at += 1) rig.do(command.set(`/d/${at}`, 'v', { ttl: ttl(1000) }))
@@ -333,7 +333,7 @@ describe('time to live', () => {
     expect(behind.store.tree.find('/z')).toBeUndefined()
   })
 
-  test('an expiry of an earlier term changes nothing', () => {
+  test('an expire command from an earlier term changes nothing', () => {
     const rig = new StoreRig()
     rig.do(command.set('/k', 'v', { ttl: ttl(5) }))
     rig.clockMs = 10
@@ -344,7 +344,7 @@ describe('time to live', () => {
     expect(rig.store.tree.find('/k')).toBeUndefined()
   })
 
-  test('one expiry takes a bounded number of keys, the next takes the rest', () => {
+  test('one expire command removes a bounded number of keys, and the next removes the rest', () => {
     const rig = new StoreRig()
     for (let at = 0; at < EXPIRED_COUNT_MAX + 3; at += 1) rig.do(command.set(`/k${at}`, 'v', { ttl: ttl(5) }))
     rig.expireAt(5)
@@ -356,7 +356,7 @@ describe('time to live', () => {
 })
 
 describe('refresh', () => {
-  test('keeps the value, moves the index, and makes no event in the history', () => {
+  test('keeps the value and advances the index, without a history event or a watcher notification', () => {
     const rig = furnished()
     const before = rig.store.history.length
     const seen: number[] = []
@@ -388,7 +388,7 @@ describe('refresh', () => {
 })
 
 describe('the reserved subtree', () => {
-  test('is apart from the keys of clients', () => {
+  test('is separate from the client keyspace', () => {
     const rig = new StoreRig()
     rig.apply({ kind: 'putMember', id: 'a1', peerUrls: ['http://p'], name: 'n', clientUrls: undefined })
     expect(rig.store.tree.find('/')?.children?.size).toBe(0)

@@ -1,4 +1,4 @@
-/** What a GET of a directory shows. */
+/** Tests the listing that a GET of a directory returns. */
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -37,12 +37,12 @@ test('hidden children are left out at every level', () => {
   expect(sorted(takeListing(directory(rig, '/'), { recursive: true }))).toEqual(['/a', '/a/v', '/b'])
 })
 
-test('a hidden directory that is asked for shows its visible children', () => {
+test('listing a hidden directory directly returns its visible children', () => {
   const rig = storeWith('/_top/x', '/_top/_y', '/_top/z/w')
   expect(sorted(takeListing(directory(rig, '/_top'), { recursive: true }))).toEqual(['/_top/x', '/_top/z', '/_top/z/w'])
 })
 
-test('without recursive only the children are taken, directories without their contents', () => {
+test('a non-recursive listing has only direct children, without the contents of directories', () => {
   const rig = storeWith('/d/x', '/f')
   const listing = takeListing(directory(rig, '/'), { recursive: false })
   expect(sorted(listing)).toEqual(['/d', '/f'])
@@ -55,7 +55,7 @@ test('an empty child directory has a listing without nodes', () => {
   expect([...(listing.below?.values() ?? [])].map((below) => below.nodes)).toEqual([[]])
 })
 
-test('a listing shows the moment at which it was taken', () => {
+test('a listing is not affected by later writes', () => {
   const rig = storeWith('/d/x', '/d/y', '/e/z')
   const listing = takeListing(directory(rig, '/'), { recursive: true })
   rig.do(command.set('/d/x', 'changed'))
@@ -67,7 +67,7 @@ test('a listing shows the moment at which it was taken', () => {
   expect(level?.nodes[0]?.value).toBe('v')
 })
 
-test('what became of children since is counted right: removed, hidden, made a directory', () => {
+test('listings and the hidden count stay correct when children are removed or turned into directories', () => {
   const rig = storeWith('/a', '/_b', '/c', '/_d/')
   rig.do(command.remove('/_b'))
   rig.do(command.set('/c', '', { dir: true }))
@@ -80,8 +80,8 @@ test('what became of children since is counted right: removed, hidden, made a di
   expect(directory(rig, '/').children?.directories).toBeUndefined()
 })
 
-describe('order', () => {
-  test('is that of UTF-8 bytes, also above U+FFFF', () => {
+describe('listing order', () => {
+  test('follows UTF-8 byte order, including for characters above U+FFFF', () => {
     const rig = storeWith('/\u{10000}', '/\uffee', '/z', '/a', '/ä', '/a/')
     expect(sorted(takeListing(directory(rig, '/'), { recursive: false }))).toEqual([
       '/a',
@@ -92,7 +92,7 @@ describe('order', () => {
     ])
   })
 
-  test('agrees with comparing the bytes', () => {
+  test('matches Buffer.compare for random strings', () => {
     const text = fc
       .array(fc.constantFrom('a', 'z', '\u00e4', '\ud7ff', '\ue000', '\uffee', '\u{10000}', '\u{1f600}'), {
         maxLength: 4,
@@ -106,7 +106,7 @@ describe('order', () => {
     )
   })
 
-  test('is right for a directory far larger than one slice of sorting, and sorting pauses on the way', () => {
+  test('is correct for a very large directory, which is sorted in several time slices', () => {
     const keys = Array.from({ length: 9000 }, (_, at) => `/k${(at * 7919) % 9000}`)
     const listing = takeListing(directory(storeWith(...keys), '/'), { recursive: false })
     let pauses = 0

@@ -1,4 +1,4 @@
-/** The member list as the commands leave it. */
+/** Tests how commands change the stored member list. */
 import { expect, test } from 'vitest'
 import type { Command } from '../../../src/store/commands/command.ts'
 import { StoreRig } from '../../support/store-rig.ts'
@@ -7,7 +7,7 @@ function put(id: string, more: { peerUrls?: string[]; name?: string; clientUrls?
   return { kind: 'putMember', id, peerUrls: more.peerUrls, name: more.name, clientUrls: more.clientUrls }
 }
 
-test('attributes that are not given stay as they are', () => {
+test('putMember leaves omitted attributes unchanged', () => {
   const rig = new StoreRig()
   rig.apply(put('a1', { peerUrls: ['http://p:1'] }))
   expect(rig.store.members.get('a1')).toEqual({ id: 'a1', name: '', peerURLs: ['http://p:1'], clientURLs: [] })
@@ -20,7 +20,7 @@ test('attributes that are not given stay as they are', () => {
   })
 })
 
-test('each member tells the index of its last change, whatever was changed', () => {
+test("modifiedIndexOf returns the index of a member's last change, or 0 for an unknown member", () => {
   const rig = new StoreRig()
   expect(rig.store.members.modifiedIndexOf('a1')).toBe(0)
   rig.apply(put('a1', { peerUrls: ['http://p:1'] }))
@@ -32,13 +32,13 @@ test('each member tells the index of its last change, whatever was changed', () 
   expect(rig.store.members.modifiedIndexOf('a1')).toBe(0)
 })
 
-test('members are listed by the number that their id is', () => {
+test('members are listed in numeric id order', () => {
   const rig = new StoreRig()
   for (const id of ['ff', '1000', '9']) rig.apply(put(id, {}))
   expect(rig.store.members.list().map((member) => member.id)).toEqual(['9', 'ff', '1000'])
 })
 
-test('each change takes one store index and makes no event', () => {
+test('each member change uses one store index and creates no event', () => {
   const rig = new StoreRig()
   rig.apply(put('a1', {}))
   rig.apply({ kind: 'removeMember', id: 'a1' })
@@ -46,7 +46,7 @@ test('each change takes one store index and makes no event', () => {
   expect(rig.store.history.length).toBe(0)
 })
 
-test('a removed member is gone for good, and its id is remembered', () => {
+test("a removed member's id is remembered and cannot be added again", () => {
   const rig = new StoreRig()
   rig.apply(put('a1', {}))
   expect(rig.store.members.isRemoved('a1')).toBe(false)
@@ -59,7 +59,7 @@ test('a removed member is gone for good, and its id is remembered', () => {
   expect(rig.store.storeIndex).toBe(2)
 })
 
-test('a cluster is founded with the same members on each, before any entry', () => {
+test('bootstrapping stores the initial members before any log entry is applied', () => {
   const rig = new StoreRig()
   rig.store.addInitialMembers([
     { kind: 'putMember', id: 'b', peerUrls: ['http://b'], name: 'b', clientUrls: undefined },

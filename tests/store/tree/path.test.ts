@@ -1,4 +1,4 @@
-/** Paths: cleaning as HTTP needs it, prefixes by whole segments, the hidden rule. */
+/** Tests key paths: normalization for HTTP, prefix matching by whole segments, and the rule for hidden keys. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
@@ -30,11 +30,11 @@ describe('cleanPath', () => {
     ['/a/..b', '/a/..b'],
     ['/a/b..', '/a/b..'],
     ['0/members', '/0/members'],
-  ])('%j is %j', (given, wanted) => {
+  ])('normalizes %j to %j', (given, wanted) => {
     expect(cleanPath(given)).toBe(wanted)
   })
 
-  test('is idempotent, and what it gives is clean', () => {
+  test('is idempotent, and its result passes isClean', () => {
     fc.assert(
       fc.property(fc.array(fc.constantFrom('a', 'bc', '.', '..', '', '...', '_h')), (segments) => {
         const clean = cleanPath(`/${segments.join('/')}`)
@@ -45,7 +45,7 @@ describe('cleanPath', () => {
   })
 })
 
-test('the parent of a top key is the root, and the root is its own parent', () => {
+test('the parent of a top-level key is the root, and the root is its own parent', () => {
   expect([parentPath('/a/b'), parentPath('/a'), parentPath('/'), parentPath('0/members'), parentPath('0')]).toEqual([
     '/a',
     '/',
@@ -55,7 +55,7 @@ test('the parent of a top key is the root, and the root is its own parent', () =
   ])
 })
 
-test('a child of the root has one slash', () => {
+test('childPath does not double the slash for a child of the root', () => {
   expect([childPath('/', 'a'), childPath('/a', 'b')]).toEqual(['/a', '/a/b'])
 })
 
@@ -67,7 +67,7 @@ test.each([
   ['/a', '/ab', false],
   ['/pq', '/pqfoo', false],
   ['/', '0/members', false],
-])('below %s is %s: %s', (directory, key, below) => {
+])('isBelow(%s, %s) is %s', (directory, key, below) => {
   expect(isBelow(directory, key)).toBe(below)
 })
 
@@ -80,11 +80,11 @@ test.each([
   ['/', '/a_b', false],
   ['/a', '/a', false],
   ['/_a', '/_a', false],
-])('a recursive watcher on %s must not see %s: %s', (watchPath, key, hidden) => {
+])('for a recursive watcher on %s, the key %s is hidden: %s', (watchPath, key, hidden) => {
   expect(isHiddenBelow(watchPath, key)).toBe(hidden)
 })
 
-test('a string of its own has the same text', () => {
+test('ownString returns a string equal to its input', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       expect(ownString(text)).toBe(text)

@@ -1,4 +1,4 @@
-/** Watchers that look back: order, pacing, sharing the loop, the disk, and moving to an installed snapshot. */
+/** Tests watchers that replay past events: ordering, backpressure, sharing the event loop, reading from disk, and snapshot installation. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
@@ -12,7 +12,7 @@ import { limits, record, settled } from '../../support/watch-rig.ts'
 const { set, remove } = command
 
 describe('a live stream whose sink is full', () => {
-  test('waits until it is ready, and misses nothing', async () => {
+  test('pauses until the sink is ready, and misses no events', async () => {
     const rig = new StoreRig()
     let room = 2
     let open: () => void = () => {}
@@ -40,7 +40,7 @@ describe('a live stream whose sink is full', () => {
     expect(log).toEqual(['1', '2', '3', '4', '5', '6'])
   })
 
-  test('ends with cleared when the window passes it', async () => {
+  test('ends with "cleared" when its next event drops out of the history', async () => {
     const rig = new StoreRig({ history: limits({ eventsMax: 10 }) })
     let open: () => void = () => {}
     const { log } = record(rig, '/a', {
@@ -58,8 +58,8 @@ describe('a live stream whose sink is full', () => {
   })
 })
 
-describe('a stream from the past', () => {
-  test('whose sink fills up in the middle goes on from there, in memory and on disk', async () => {
+describe('a stream that starts at a past index', () => {
+  test('resumes where it stopped when its sink fills up, from memory and from disk', async () => {
     for (const memoryEventsMax of [1000, 5]) {
       const disk = new SavedStore()
       const rig = new StoreRig({ history: limits({ memoryEventsMax }), historyReader: disk })
@@ -83,7 +83,7 @@ describe('a stream from the past', () => {
     }
   })
 
-  test('is one of many, and they share the passes of the loop', async () => {
+  test('catches up over many event loop iterations when there are many such streams', async () => {
     const rig = new StoreRig()
     for (let at = 1; at <= 4000; at += 1) rig.do(set(at === 4000 ? '/last' : '/busy', 'v'))
     const watchers = Array.from({ length: 1000 }, () => record(rig, '/last', { since: 1, recursive: true }))
@@ -101,7 +101,7 @@ describe('a stream from the past', () => {
     expect(most).toBeLessThan(100)
   })
 
-  test('gets the past in order and goes on live, and nothing before watch returned', async () => {
+  test('receives past events in order, then live ones, and none before watch() returns', async () => {
     const rig = new StoreRig()
     for (let at = 1; at <= 200; at += 1) rig.do(set('/a', String(at)))
     const { log } = record(rig, '/a', { since: 1 })
@@ -129,7 +129,7 @@ describe('a stream from the past', () => {
     expect(log.length).toBe(151)
   })
 
-  test('ends with cleared when the window passes it', async () => {
+  test('ends with "cleared" when its next event drops out of the history', async () => {
     const rig = new StoreRig({ history: limits({ eventsMax: 100 }) })
     for (let at = 1; at <= 100; at += 1) rig.do(set('/a', String(at)))
     let open: () => void = () => {}
@@ -146,7 +146,7 @@ describe('a stream from the past', () => {
     expect(log).toEqual(['closed cleared'])
   })
 
-  test('closes when its sink cannot take the past', async () => {
+  test('closes with "overflow" when its sink keeps refusing past events', async () => {
     const rig = new StoreRig()
     for (let at = 1; at <= 5; at += 1) rig.do(set('/a', String(at)))
     let asked = 0
@@ -162,7 +162,7 @@ describe('a stream from the past', () => {
     expect([log, asked, rig.store.watchers.count]).toEqual([['closed overflow'], 4, 0])
   })
 
-  test('may be cancelled on the way', async () => {
+  test('can be cancelled while it is catching up', async () => {
     const rig = new StoreRig()
     rig.do(set('/a', '1'))
     const { log, answer } = record(rig, '/a', { since: 1 })
@@ -172,7 +172,7 @@ describe('a stream from the past', () => {
   })
 })
 
-describe('events on disk only', () => {
+describe('events that are only on disk', () => {
   function withDisk(reader?: (disk: SavedStore) => HistoryReader): { rig: StoreRig; drain: () => Promise<void> } {
     const disk = new SavedStore()
     const rig = new StoreRig({
@@ -182,7 +182,7 @@ describe('events on disk only', () => {
     return { rig, drain: () => disk.save(rig.store) }
   }
 
-  test('are read back, for a stream and for a single answer', async () => {
+  test('are read for both streaming and one-shot watchers', async () => {
     const { rig, drain } = withDisk()
     for (let at = 1; at <= 300; at += 1) {
       rig.do(set(at % 100 === 7 ? '/rare' : '/a', String(at)))
@@ -195,7 +195,7 @@ describe('events on disk only', () => {
     expect(single.log).toEqual(['set /rare 107'])
   })
 
-  test('are searched only for watchers of keys that changed since', async () => {
+  test('are read only for watchers whose key has changed since their start index', async () => {
     let reads = 0
     const { rig, drain } = withDisk((disk) => {
       return {
@@ -232,7 +232,7 @@ describe('events on disk only', () => {
     expect(reads).toBeGreaterThan(2)
   })
 
-  test('that leave the window while they are read end the watcher: it would miss some', async () => {
+  test('end the watcher with "cleared" if they drop out of the history while being read', async () => {
     const disk = new SavedStore()
     const historyReader: HistoryReader = {
       read: async (from) => {
@@ -251,7 +251,7 @@ describe('events on disk only', () => {
     expect(log).toEqual(['closed cleared'])
   })
 
-  test('are read again when the state was replaced while they were read', async () => {
+  test('are read again if a snapshot replaces the state during the read', async () => {
     const disk = new SavedStore()
     let reads = 0
     const options: StoreOptions = {
@@ -272,7 +272,7 @@ describe('events on disk only', () => {
     expect(log).toEqual(Array.from({ length: 20 }, (_, at) => `set /a ${at + 1}`))
   })
 
-  test('that are damaged end their watcher with cleared, and later ones are still read', async () => {
+  test('end their watcher with "cleared" if they are corrupt, while later events stay readable', async () => {
     const { rig, drain } = withDisk((disk) => ({
       read: async (from) => (from <= 10 ? { lostTo: 10 } : disk.read(from)),
     }))
@@ -284,7 +284,7 @@ describe('events on disk only', () => {
     expect(record(rig, '/a', { since: 10 }).answer).toMatchObject({ kind: 'cleared', oldest: 11 })
   })
 
-  test('a disk that cannot be read ends the watcher, not the store', async () => {
+  test('end only the watcher, not the store, when the disk read fails', async () => {
     const failing: HistoryReader = { read: () => Promise.reject(new StoreError('MUSTER_DISK_FAILED', 'broken disk')) }
     const { rig, drain } = withDisk(() => failing)
     for (let at = 1; at <= 20; at += 1) rig.do(set('/a', String(at)))
@@ -295,7 +295,7 @@ describe('events on disk only', () => {
     rig.do(set('/a', 'x'))
   })
 
-  test('are read by a few watchers at a time', async () => {
+  test('are read by at most eight watchers at a time', async () => {
     let now = 0
     let most = 0
     const { rig, drain } = withDisk((disk) => {
@@ -318,7 +318,7 @@ describe('events on disk only', () => {
     expect(most).toBe(8)
   })
 
-  test('cannot be looked back to without a reader', () => {
+  test('are reported as "cleared" when the store has no history reader', () => {
     const rig = new StoreRig({ history: limits({ memoryEventsMax: 5 }) })
     for (let at = 1; at <= 20; at += 1) rig.do(set('/a', String(at)))
     rig.store.captureCheckpoint().saved()
@@ -327,7 +327,7 @@ describe('events on disk only', () => {
 })
 
 describe('installing a snapshot', () => {
-  test('keeps watchers, which see what they missed, once, and go on live', async () => {
+  test('keeps watchers, which receive each missed event once and then live events', async () => {
     const ahead = new StoreRig()
     const disk = new SavedStore()
     const options: StoreOptions = { history: limits({ memoryEventsMax: 3 }), historyReader: disk }
@@ -349,7 +349,7 @@ describe('installing a snapshot', () => {
     expect((await disk.restore(options)).storeIndex).toBe(20)
   })
 
-  test('does not tell watchers of what they saw, or were not to see, before', async () => {
+  test('does not replay earlier events that a watcher had already received or skipped', async () => {
     const ahead = new StoreRig()
     const behind = new StoreRig()
     ahead.do(set('/d/y', '1'))
@@ -362,7 +362,7 @@ describe('installing a snapshot', () => {
     expect(log).toEqual(['set /d/never 3'])
   })
 
-  test('ends watchers whose events left the window', async () => {
+  test('ends watchers whose missed events are no longer in the history', async () => {
     const ahead = new StoreRig({ history: limits({ eventsMax: 3 }) })
     const behind = new StoreRig({ history: limits({ eventsMax: 3 }) })
     const { log } = record(behind, '/a')

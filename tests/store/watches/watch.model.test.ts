@@ -1,7 +1,7 @@
 /**
- * Random watchers on random commands: each sees what the documented rules say, once, in order.
+ * Runs random watchers against random commands. Each watcher must receive the events that the documented rules specify, once and in order.
  *
- * The memory of the history is tiny here, so that watchers catch up from disk as well, and some ask for what is gone.
+ * The in-memory history is tiny here, so that watchers also catch up from disk, and some request events that are already cleared.
  */
 
 import { setImmediate as nextTurn } from 'node:timers/promises'

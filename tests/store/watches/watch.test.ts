@@ -12,8 +12,8 @@ import { limits, type Recorded, record, settled } from '../../support/watch-rig.
 
 const { set, remove } = command
 
-describe('registering', () => {
-  test('answers the index of that moment, and what happens later is delivered at once', () => {
+describe('registering a watcher', () => {
+  test('returns the current index, and later events are delivered synchronously', () => {
     const rig = new StoreRig()
     rig.do(set('/a', '1'))
     const { log, answer } = record(rig, '/a')
@@ -29,7 +29,7 @@ describe('registering', () => {
     expect(log).toEqual(['set /no/such 1'])
   })
 
-  test('without stream, a past event is the answer and nothing is registered', () => {
+  test('a one-shot watch returns a matching past event without registering', () => {
     const rig = new StoreRig()
     rig.do(set('/a', '1'))
     rig.do(set('/b', '2'))
@@ -42,7 +42,7 @@ describe('registering', () => {
     expect(rig.store.watchers.count).toBe(0)
   })
 
-  test('without stream, one event ends the watcher silently', () => {
+  test('a one-shot watcher ends after one event, without a close notification', () => {
     const rig = new StoreRig()
     const { log } = record(rig, '/a', { stream: false })
     rig.do(set('/a', '1'))
@@ -51,14 +51,14 @@ describe('registering', () => {
     expect(rig.store.watchers.count).toBe(0)
   })
 
-  test('an index that is still to come waits, and earlier events are ignored', () => {
+  test('a watcher with a future start index ignores earlier events', () => {
     const rig = new StoreRig()
     const { log } = record(rig, '/a', { since: 3 })
     for (const value of ['1', '2', '3', '4']) rig.do(set('/a', value))
     expect(log).toEqual(['set /a 3', 'set /a 4'])
   })
 
-  test('a huge index waits for ever', () => {
+  test('a watcher with the maximum 64-bit start index registers and receives nothing', () => {
     const rig = new StoreRig()
     rig.do(set('/a', '1'))
     const { log, answer } = record(rig, '/a', { since: 2n ** 64n - 1n, stream: false })
@@ -67,7 +67,7 @@ describe('registering', () => {
     expect(log).toEqual([])
   })
 
-  test('history that is gone answers with the oldest usable index, the one asked for and the present one', () => {
+  test('a start index before the history returns "cleared" with the oldest, requested and current index', () => {
     const rig = new StoreRig({ history: limits({ eventsMax: 3 }) })
     for (let at = 1; at <= 10; at += 1) rig.do(set('/a', String(at)))
     expect(record(rig, '/other', { since: 7 }).answer).toEqual({
@@ -79,7 +79,7 @@ describe('registering', () => {
     expect(record(rig, '/other', { since: 8 }).answer.kind).toBe('registered')
   })
 
-  test('is refused when there are as many watchers as may be', () => {
+  test('fails with "full" when the watcher limit is reached', () => {
     const rig = new StoreRig({ watchersMax: 2 })
     const first = record(rig, '/a')
     record(rig, '/b')
@@ -89,8 +89,8 @@ describe('registering', () => {
   })
 })
 
-describe('ending', () => {
-  test('a cancelled watcher hears nothing more, and cancelling again is harmless', () => {
+describe('ending a watcher', () => {
+  test('a cancelled watcher receives no more events, and cancelling twice is harmless', () => {
     const rig = new StoreRig()
     const { log, answer } = record(rig, '/a')
     if (answer.kind !== 'registered') throw new Error('not registered')
@@ -101,7 +101,7 @@ describe('ending', () => {
     expect(rig.store.watchers.count).toBe(0)
   })
 
-  test('a sink that takes nothing though it is ready is closed and slows nobody', async () => {
+  test('a watcher whose ready sink refuses events is closed without delaying other watchers', async () => {
     const rig = new StoreRig()
     const slow = record(rig, '/a', { deliver: () => false })
     const other = record(rig, '/a')
@@ -112,7 +112,7 @@ describe('ending', () => {
     expect(other.log).toEqual(['set /a 1', 'set /a 2'])
   })
 
-  test('a watcher may cancel itself and others, and register another, while it is being told', () => {
+  test('a watcher can cancel itself and others, and register another, from its deliver callback', () => {
     const rig = new StoreRig()
     const late: Recorded[] = []
     const cancelled = record(rig, '/a', { recursive: true })
@@ -130,7 +130,7 @@ describe('ending', () => {
     expect(cancelled.log).toEqual([])
   })
 
-  test('all are told when the store shuts down', () => {
+  test('all watchers are notified when the store shuts down', () => {
     const rig = new StoreRig()
     const watchers = [record(rig, '/a'), record(rig, '/', { recursive: true })]
     rig.store.watchers.closeAll()
@@ -140,7 +140,7 @@ describe('ending', () => {
 })
 
 describe('removing a directory', () => {
-  test('wakes each watcher on a node that was below it, once, with the event of the directory', () => {
+  test("notifies each watcher of an existing descendant once, with the directory's event", () => {
     const rig = new StoreRig()
     rig.do(set('/d/x/_h', '1'))
     rig.do(set('/d/y', '1'))
@@ -177,7 +177,7 @@ describe('removing a directory', () => {
     expect(seen).toEqual([2])
   })
 
-  test('also by expiry', () => {
+  test('also notifies watchers of descendants when the directory expires', () => {
     const rig = new StoreRig()
     rig.do(set('/d/x', '1'))
     rig.do(command.update('/d', '', { ttl: ttl(5) }))
@@ -187,7 +187,7 @@ describe('removing a directory', () => {
   })
 })
 
-test('a hundred thousand watchers on as many keys cost well under a kilobyte each, and an event finds its own', async () => {
+test('100,000 watchers use under 1 KiB each, and an event reaches only the matching watcher', async () => {
   const rig = new StoreRig()
   const count = 100_000
   let delivered = 0

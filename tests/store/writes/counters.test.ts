@@ -1,4 +1,4 @@
-/** The counters of /v2/stats/store, with the quirks of upstream. */
+/** Tests the counters of /v2/stats/store, including etcd's quirks. */
 import { expect, test } from 'vitest'
 import type { StoreStatsJson } from '../../../src/api.ts'
 import type { Command } from '../../../src/store/commands/command.ts'
@@ -42,7 +42,7 @@ test.each<[string, Command, Partial<StoreStatsJson>]>([
   ['CAD of nothing', swapOut('/new', { value: 'v' }), { compareAndDeleteFail: 1 }],
   ['CAD that differs counts as success', swapOut('/file', { value: 'w' }), { compareAndDeleteSuccess: 1 }],
   ['CAD of a directory counts as success', swapOut('/dir', { value: 'w' }), { compareAndDeleteSuccess: 1 }],
-])('%s', (_what, asked, wanted) => {
+])('updates the store statistics as etcd does: %s', (_what, asked, wanted) => {
   expect(counted(asked)).toEqual(wanted)
 })
 
@@ -65,7 +65,7 @@ test('reads, expiries and watchers are counted', () => {
   expect(rig.store.stats.watchers).toBe(0)
 })
 
-test('the fields come in wire order', () => {
+test("the statistics fields are in the same order as in etcd's response", () => {
   expect(Object.keys(new StoreRig().store.stats).join()).toBe(
     'getsSuccess,getsFail,setsSuccess,setsFail,deleteSuccess,deleteFail,updateSuccess,updateFail,createSuccess,' +
       'createFail,compareAndSwapSuccess,compareAndSwapFail,compareAndDeleteSuccess,compareAndDeleteFail,expireCount,watchers',

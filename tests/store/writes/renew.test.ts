@@ -1,4 +1,4 @@
-/** Renewing many TTLs with one entry. */
+/** Tests renewing many TTLs with one log entry. */
 import { expect, test } from 'vitest'
 import { command, StoreRig, ttl, WALL_MS } from '../../support/store-rig.ts'
 
@@ -12,7 +12,7 @@ function filled() {
   return rig
 }
 
-test('keys and directories get a new deadline and one store index, and keep everything else', () => {
+test('renewed keys and directories get a new deadline and share one store index, and are otherwise unchanged', () => {
   const rig = filled()
   const { tree, storeIndex, history } = rig.store
   const [before, events] = [tree.find('/a'), history.length]
@@ -29,7 +29,7 @@ test('keys and directories get a new deadline and one store index, and keep ever
   expect(before.deadlineMs).toBe(1000)
 })
 
-test('they expire at the new deadline, and not before', () => {
+test('a renewed key expires at its new deadline and not before', () => {
   const rig = filled()
   rig.do(command.renew(['/a'], 5000))
   const left = (clockMs) => {
@@ -40,7 +40,7 @@ test('they expire at the new deadline, and not before', () => {
   expect([left(5899), left(5900)]).toEqual([['/a'], []])
 })
 
-test('what is missing or permanent stays as it is, and takes no store index', () => {
+test('renewing missing or permanent keys changes nothing and uses no store index', () => {
   const rig = filled()
   rig.apply(undefined)
   const before = rig.store.digest()
@@ -57,7 +57,7 @@ test('renewals do not count toward the next checkpoint by the size of their valu
   expect([...rig.store.captureCheckpoint().changes]).toEqual([])
 })
 
-test('each key that is renewed counts as an update, as its refresh did', () => {
+test('each renewed key counts as one update in the statistics, like a refresh', () => {
   const rig = filled()
   rig.do(command.renew(['/a', '/dir', '/missing', '/permanent'], 5000))
   expect(rig.store.stats.updateSuccess).toBe(2)

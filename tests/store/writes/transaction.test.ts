@@ -1,4 +1,4 @@
-/** A transaction does what its changes would do one after the other, or nothing. */
+/** Tests that a transaction has the same effect as its changes applied in sequence, or no effect at all. */
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -35,7 +35,7 @@ const holds = (rig: StoreRig, condition: Partial<KeyCondition> & { path: string 
 
 const anyChange = anyCommand.filter((one) => 'path' in one && !('inOrder' in one && one.inOrder))
 
-test('it ends as its changes would one after the other, or changes nothing and names the first that fails', () => {
+test('a transaction equals its changes applied in sequence, or changes nothing and reports the first failure', () => {
   const fates = new Set<boolean>()
   const property = fc.property(
     fc.array(anyCommand, { maxLength: 12 }),
@@ -65,14 +65,14 @@ test('it ends as its changes would one after the other, or changes nothing and n
   expect(fates.size).toBe(2)
 })
 
-test('a directory is not taken for empty when the changes name only a part of it', () => {
+test('a directory is not treated as empty when the transaction deletes only some of its children', () => {
   const rig = upgraded(command.set('/d/a', '1'), command.set('/d/_b', '2'))
   const emptying = [command.remove('/d/a'), command.remove('/d', { dir: true })]
   expect(rig.apply(transaction(emptying))).toMatchObject({ code: 108, part: { list: 'changes', position: 1 } })
   expect(rig.apply(transaction([command.remove('/d/_b'), ...emptying]))?.ok).toBe(true)
 })
 
-test('it survives its encoding, with its author', () => {
+test('a transaction survives encoding and decoding, including its author', () => {
   const conditions = [
     { path: '/a', prevIndex: 7, prevValue: '' },
     { path: '/b', prevExist: false },
@@ -116,7 +116,7 @@ describe('unchangedSince', () => {
     'the directory made anew': [command.remove('/d', { recursive: true }), command.set('/d', '', { dir: true })],
   }
 
-  test.for(Object.keys(changes))('notices %s, also after a restart and after a snapshot', async (name) => {
+  test.for(Object.keys(changes))('detects %s, also after a restart and after a snapshot', async (name) => {
     const rig = begin()
     const unchangedSince = rig.store.storeIndex
     expect(holds(rig, { path: '/d', unchangedSince })).toBe(true)
@@ -133,14 +133,14 @@ describe('unchangedSince', () => {
     }
   })
 
-  test('notices a renewal', () => {
+  test('detects a TTL renewal', () => {
     const rig = begin()
     const unchangedSince = rig.store.storeIndex
     rig.do(command.renew(['/d/sub/t'], 5000))
     expect(holds(rig, { path: '/d', unchangedSince })).toBe(false)
   })
 
-  test('decides as a look at every key would, and says the same after a restart', async () => {
+  test('gives the same result as scanning every key, before and after a restart', async () => {
     const past = fc.array(anyCommand, { maxLength: 15 })
     const property = fc.asyncProperty(past, past, async (early, late) => {
       const rig = new StoreRig()
@@ -163,14 +163,14 @@ describe('unchangedSince', () => {
     await fc.assert(property, { numRuns: cases(300) })
   })
 
-  test('notices an expiry', () => {
+  test('detects an expired key', () => {
     const rig = begin()
     const unchangedSince = rig.store.storeIndex
     rig.expireAt(2000)
     expect(holds(rig, { path: '/d', unchangedSince })).toBe(false)
   })
 
-  test('names no index of a key that was removed before the cluster noted removals', () => {
+  test('reports "may have changed" for a key removed before the cluster began tracking removals', () => {
     const rig = new StoreRig()
     for (const one of [command.set('/d/a', '1'), command.set('/d/b', '1'), command.remove('/d/b')]) rig.do(one)
     rig.apply({ kind: 'raiseLevel', to: 2 })
@@ -179,7 +179,7 @@ describe('unchangedSince', () => {
     expect(cause).toBe('/d may have changed: removals are known from index 3 on')
   })
 
-  test('does not vouch for the time before the cluster noted removals', () => {
+  test('fails for an index from before the cluster began tracking removals', () => {
     const rig = new StoreRig()
     for (const one of [command.set('/d/a', '1'), command.set('/d/b', '1'), command.remove('/d/b')]) rig.do(one)
     rig.apply({ kind: 'raiseLevel', to: 2 })
@@ -190,7 +190,7 @@ describe('unchangedSince', () => {
   })
 })
 
-test('clients see the same tree and the same indexes at either level', () => {
+test('clients see the same tree and indexes before and after the feature level for transactions', () => {
   const seen = ({ store }: StoreRig) => ({
     index: store.storeIndex,
     nodes: Object.fromEntries(

@@ -1,4 +1,4 @@
-/** A render has a budget of steps and bytes. Ordinary templates take linear time, and all others end in an ordinary error. */
+/** Tests the step and byte budget of a render. Ordinary templates take linear time, and all others fail with a regular template error. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { RenderBudget } from '../../../../src/agents/render/template/budget.ts'
@@ -28,7 +28,7 @@ describe('ordinary templates', () => {
     '{{range lsdir "/apps"}}{{add (document (print "/apps/" .)).port 0}},{{end}}',
     '{{range lsdir "/apps"}}{{(index (document "/apps") .).port}},{{end}}',
     '{{range lsdir "/apps"}}{{range gets (printf "/apps/%s/*" .)}}{{.Value}},{{end}}{{end}}',
-  ])('%s takes steps in proportion to the keys', async (source) => {
+  ])('the step count of %s grows linearly with the number of keys', async (source) => {
     const stepsFor = async (count: number): Promise<number> => {
       const budget = new RenderBudget()
       const ports = (await render(source, applications(count), budget)).split(',').slice(0, -1)
@@ -38,12 +38,12 @@ describe('ordinary templates', () => {
     expect(await stepsFor(10_000)).toBeLessThan(13 * (await stepsFor(1000)))
   })
 
-  test('a range may go through more bytes than fit at once', async () => {
+  test('a range may allocate more bytes in total than the budget allows at one time', async () => {
     const source = '{{range seq 1 100}}{{$wide := printf "%50000s" ""}}{{with print $wide 1}}{{end}}{{end}}'
     expect(await outcomeOf(source, {}, new RenderBudget({ ...SMALL, steps: 1e6 }))).toBe('rendered')
   })
 
-  test('a list counts once, however many variables have it', async () => {
+  test('a list counts against the budget once, however many variables refer to it', async () => {
     const source = `{{$a := seq 1 20000}}${'{{$a := $a}}'.repeat(10)}`
     expect(await outcomeOf(source, {}, new RenderBudget(SMALL))).toBe('rendered')
   })
@@ -55,18 +55,18 @@ describe('ordinary templates', () => {
     },
   )
 
-  test('values are sorted by their UTF-8', async () => {
+  test('values are sorted by their UTF-8 bytes', async () => {
     expect(await render('{{getvs "/*"}}', { '/a': '\u{1f600}', '/b': '\uff00', '/c': 'z' })).toBe(
       '[z \uff00 \u{1f600}]',
     )
   })
 
-  test('characters stay whole where a long text is changed in parts', async () => {
+  test('surrogate pairs stay intact when a long string is processed in chunks', async () => {
     const text = `a${'\u{1f600}'.repeat(20_000)}`
     expect(await render('{{urlquery (getv "/v")}}', { '/v': text })).toBe(encodeURIComponent(text))
   })
 
-  test('split, replace and contains find what JavaScript finds, also of long parts', async () => {
+  test('split, replace and contains agree with JavaScript, even for long search strings', async () => {
     const text = fc
       .array(fc.constantFrom('a', 'b', 'a'.repeat(251), '\u{1f600}'), { maxLength: 6 })
       .map((all) => all.join(''))
@@ -83,9 +83,9 @@ describe('ordinary templates', () => {
   })
 })
 
-describe('running out', () => {
+describe('exceeding the render budget', () => {
   test.for(Object.entries(WORST_CASES).filter(([, { isSteady }]) => isSteady))(
-    'of steps ends %s',
+    'fails at the step limit for the case: %s',
     async ([, { source, keys }]) => {
       const budget = new RenderBudget({ steps: SMALL.steps, bytes: 1e8 })
       expect(await outcomeOf(source, keys?.(), budget)).toMatch(/^template: t:1:\d+: at <.+more than 200000 steps/)
@@ -101,13 +101,13 @@ describe('running out', () => {
     '{{len (split (printf "%50000s" "") "")}}',
     '{{len (dir (printf "%100000s" ""))}}',
     '{{len (toYAML (seq 1 4000))}}',
-  ])('of bytes ends %s', async (source) => {
+  ])('fails at the memory limit for %s', async (source) => {
     expect(await outcomeOf(source, {}, new RenderBudget(SMALL))).toMatch(
       /more than 1000000 bytes of memory: build smaller/,
     )
   })
 
-  test('keeps the old file, and quotes no value', async () => {
+  test('keeps the old file, and reveals no value in the error', async () => {
     const rig = await startRenderRig()
     await rig.client.set('/app/password', 'short')
     await rig.template('a', '{{$s := getv "/app/password"}}{{len (replace $s "" $s -1)}}', 'keys = ["/app"]')
@@ -121,7 +121,7 @@ describe('running out', () => {
   })
 })
 
-describe('the stack', () => {
+describe('stack depth and other limits', () => {
   test.for([
     'deep JSON',
     'print of a deep value',
@@ -132,12 +132,12 @@ describe('the stack', () => {
     'the longest pattern',
     'JSON of a long number',
     'a file of actions',
-  ])('and the other bounds bear %s', async (name) => {
+  ])('ends with the expected result, without a crash, for the case: %s', async (name) => {
     const { source, keys, ends } = WORST_CASES[name] ?? expect.unreachable()
     expect(await outcomeOf(source, keys?.())).toMatch(ends)
   })
 
-  test('brackets within a string of JSON are no nesting', async () => {
+  test('brackets inside a JSON string do not count as nesting', async () => {
     const json = JSON.stringify([`"${deepJson(600)}`])
     expect(await render('{{len (jsonArray (getv "/v"))}}', { '/v': json })).toBe('1')
   })
@@ -149,11 +149,11 @@ test.for([
   ['{{printf "%.*f" -1 1.5}}', 'the precision is negative'],
   [`{{gets "${'?'.repeat(4097)}"}}`, 'the pattern is longer than 4096 characters'],
   ...['QUJ', 'QQ=Q', 'Q===', 'QU-D'].map((text) => [`{{base64Decode "${text}"}}`, 'illegal base64 data']),
-])('mistake %# is an ordinary error', async ([source = '', message]) => {
+])('invalid template %# fails with a regular template error', async ([source = '', message]) => {
   expect(await outcomeOf(source)).toContain(message)
 })
 
-test('a random template is rendered or refused in a short sentence, and gives back all that it held', async () => {
+test('a random template either renders and releases its memory budget, or fails with a short error', async () => {
   const property = fc.asyncProperty(fc.oneof(wellFormed, damaged), async (source) => {
     const budget = new RenderBudget(SMALL)
     const outcome = await outcomeOf(source, KEYS, budget)

@@ -1,7 +1,7 @@
 /**
- * Renders in a process whose heap is capped, and fails where a template takes more CPU than its steps pay for.
+ * Renders templates in a process with a capped heap, and fails if a template uses more CPU time than its step count accounts for.
  *
- * `capped.ts worst [PART OF A NAME]` runs the worst cases, and `capped.ts random SECONDS` random templates from `TEST_SEED`.
+ * `capped.ts worst [PART OF A NAME]` runs the worst cases, and `capped.ts random SECONDS` runs random templates from `TEST_SEED`.
  */
 import assert from 'node:assert'
 import fc from 'fast-check'

@@ -1,4 +1,4 @@
-/** Random templates: well-formed ones that feed their results back into loops, and the same with damage. */
+/** Generates random templates: well-formed ones that feed their results back into loops, and corrupted variants of them. */
 import fc from 'fast-check'
 import { collection, scalar } from '../../../../src/document/node.ts'
 import { encodeShape, shapeKey } from '../../../../src/document/shape.ts'

@@ -1,4 +1,4 @@
-/** Templates that make one part of a render as dear as it can be, each with the way in which it has to end. */
+/** Templates that make one part of a render as expensive as possible, each with its expected outcome. */
 import { deepJson, type Keys, keysOf } from './rig.ts'
 
 export interface WorstCase {

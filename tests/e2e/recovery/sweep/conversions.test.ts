@@ -1,4 +1,6 @@
-/** Whichever file operation fails while data are migrated, saved or restored, nothing is lost and the next attempt succeeds. */
+/**
+ * Tests that when any single file operation fails during a data migration, save or restore, nothing is lost and the next attempt succeeds.
+ */
 import { existsSync } from 'node:fs'
 import { cp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -28,23 +30,26 @@ const CONVERSIONS = [
   ['--force-new-cluster', 'old-data/format-3/of-three/data', { login, forceNewCluster: true }],
 ] as const
 
-test.for(sized(CONVERSIONS.slice(0, 1), CONVERSIONS))('%s', async ([, fixture, options]) => {
-  const { dataDir, start } = await planLone(options.forceNewCluster ? ['--force-new-cluster'] : [])
-  const original = join(ROOT, 'tests', fixture)
-  await cp(original, dataDir, { recursive: true })
-  const keys = await keysIn(dataDir, options)
-  expect(Object.keys(keys).length).toBeGreaterThan(3)
-  await sweep(async (fault) => {
-    fault.arm()
-    const child = await start(fault, original)
-    await serves(child, fault)
-    await child.end()
-    expect(await keysIn(dataDir, options)).toEqual(keys)
-    expect((await readdir(join(dataDir, 'db'))).filter((name) => /store\.new|locking/.test(name))).toEqual([])
-  })
-})
+test.for(sized(CONVERSIONS.slice(0, 1), CONVERSIONS))(
+  'no key is lost when a file operation fails during: %s',
+  async ([, fixture, options]) => {
+    const { dataDir, start } = await planLone(options.forceNewCluster ? ['--force-new-cluster'] : [])
+    const original = join(ROOT, 'tests', fixture)
+    await cp(original, dataDir, { recursive: true })
+    const keys = await keysIn(dataDir, options)
+    expect(Object.keys(keys).length).toBeGreaterThan(3)
+    await sweep(async (fault) => {
+      fault.arm()
+      const child = await start(fault, original)
+      await serves(child, fault)
+      await child.end()
+      expect(await keysIn(dataDir, options)).toEqual(keys)
+      expect((await readdir(join(dataDir, 'db'))).filter((name) => /store\.new|locking/.test(name))).toEqual([])
+    })
+  },
+)
 
-test('muster snapshot save, and restore', async () => {
+test('snapshot save and restore lose no key when a file operation fails', async () => {
   const [saves, restores] = [await scratchDir(), await scratchDir()]
   const [file, dataDir] = [join(saves, 'backup'), join(restores, 'data')]
   await using server = await startServer({ dataDir: await scratchDir() })

@@ -1,4 +1,7 @@
-/** A member that is alone, for sweeps: each run begins on a copy of the same data, and ends with a start without the fault. */
+/**
+ * A single-member cluster for fault-injection sweeps. Each run starts from a copy of the same data, and ends with a restart without the
+ * fault.
+ */
 import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'

@@ -1,4 +1,4 @@
-/** Whichever file operation of a member fails, a start without the fault has all acknowledged writes. */
+/** Tests that when any single file operation of a member fails, a restart without the fault has all acknowledged writes. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
@@ -15,19 +15,22 @@ import { type Fault, SWEEP_MS_MAX, sweep } from './sweep.ts'
 
 vi.setConfig({ testTimeout: SWEEP_MS_MAX })
 
-test.for(sized(['later'], ['first', 'later']))('a %s start', async (which) => {
-  const { dataDir, url, start, prepare } = await planLone()
-  const { original, keys } = which === 'first' ? {} : await prepare()
-  await sweep(async (fault) => {
-    fault.arm()
-    const child = await start(fault, original)
-    const more = (await serves(child, fault)) && (await putAll(url, 'more', 1))
-    await child.end()
-    expect(await keysIn(dataDir)).toMatchObject({ ...keys, ...more })
-  })
-})
+test.for(sized(['later'], ['first', 'later']))(
+  'no acknowledged write is lost when a file operation fails during a %s start',
+  async (which) => {
+    const { dataDir, url, start, prepare } = await planLone()
+    const { original, keys } = which === 'first' ? {} : await prepare()
+    await sweep(async (fault) => {
+      fault.arm()
+      const child = await start(fault, original)
+      const more = (await serves(child, fault)) && (await putAll(url, 'more', 1))
+      await child.end()
+      expect(await keysIn(dataDir)).toMatchObject({ ...keys, ...more })
+    })
+  },
+)
 
-test('checkpoints, a new segment and a stop', async () => {
+test('no acknowledged write is lost when a file operation fails during checkpoints, log rotation or shutdown', async () => {
   const { dataDir, url, start, prepare } = await planLone()
   const { original, keys } = await prepare()
   await sweep(async (fault) => {
@@ -42,7 +45,7 @@ test('checkpoints, a new segment and a stop', async () => {
   }, /^EMFILE openat .*keys.*\.log$/)
 })
 
-test('the first checkpoint with a renewal, which raises the format', async () => {
+test('a TTL renewal survives a failed file operation in the checkpoint that upgrades the disk format', async () => {
   const { dataDir, url, start } = await planLone()
   await sweep(async (fault) => {
     const child = await start(fault)
@@ -67,7 +70,7 @@ function hasScrubEnded(log: string, fault: Fault): boolean {
   return isCutShort || fault.calls().includes(lastCall)
 }
 
-test('a backup, and the scrub that it starts', async () => {
+test('no key is lost when a file operation fails during a backup or the scrub that follows it', async () => {
   const { folder, dataDir, url, start, prepare } = await planLone()
   const { original, keys } = await prepare()
   await sweep(async (fault) => {
@@ -88,7 +91,7 @@ test('a backup, and the scrub that it starts', async () => {
   })
 })
 
-test('a follower that is sent a snapshot', async () => {
+test('a follower recovers when a file operation fails while it installs a snapshot', async () => {
   const cluster = await startCluster({ args: [...SMALL, '--event-history=1000'] })
   const leader = await cluster.leader()
   const [follower] = await cluster.followers()

@@ -1,7 +1,8 @@
 /**
- * Runs a scenario again and again, and fails another file operation of the real program each time.
+ * Runs a scenario repeatedly, and makes a different file operation of the real program fail each time.
  *
- * The gate fails the middle one with each error, and the search all. `SWEEP_ONLY=EIO:17` tries one. Threads race, so a number may mean a neighbouring call.
+ * By default only the middle operation fails, once with each error. With `TEST_SIZE=full`, every operation fails in turn.
+ * `SWEEP_ONLY=EIO:17` runs a single case. Threads race, so a number may refer to a neighbouring call.
  */
 import { execFileSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-/** The lock and leader modules of etcd 0.4, and what it told about its cluster. */
+/** Tests the lock and leader modules of etcd 0.4, and its cluster information endpoints. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { eventually } from '../../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../../support/http-member.ts'
@@ -37,8 +37,8 @@ async function answerOf(connection: RawConnection): Promise<string> {
   return `${status} ${body}`
 }
 
-describe('a lock', () => {
-  test('is taken, shown, renewed by number or value, and released', async () => {
+describe('the lock module', () => {
+  test('acquires, reads, renews (by index or value) and releases a lock', async () => {
     expect(await ask('POST', '/mod/v2/lock/db/main', 'ttl=10&value=a')).toBe('200 2')
     expect(await ask('GET', '/mod/v2/lock/db/main')).toBe('200 a')
     expect(await ask('GET', '/mod/v2/lock/db/main?field=index')).toBe('200 2')
@@ -51,7 +51,7 @@ describe('a lock', () => {
     expect(await ask('GET', '/mod/v2/lock/db/main')).toBe('200 ')
   })
 
-  test('goes from one to the next in the order in which they asked', async () => {
+  test('grants the lock to waiters in request order', async () => {
     expect(await ask('POST', '/mod/v2/lock/k', 'ttl=100&value=a')).toBe('200 2')
     const b = await waitFor('k', 'ttl=100&value=b', 2)
     const c = await waitFor('k', 'ttl=100&value=c', 3)
@@ -63,7 +63,7 @@ describe('a lock', () => {
     expect(await ask('GET', '/mod/v2/lock/k')).toBe('200 c')
   })
 
-  test('is free when the TTL of its holder ends', async () => {
+  test("grants the lock to the next waiter when the holder's TTL expires", async () => {
     await ask('POST', '/mod/v2/lock/k', 'ttl=5&value=a')
     const b = await waitFor('k', 'ttl=1000&value=b', 2)
     http.member.elapsedMs += 6_000
@@ -72,7 +72,7 @@ describe('a lock', () => {
     expect(await ask('GET', '/mod/v2/lock/k')).toBe('200 b')
   })
 
-  test('keeps a place alive while its client waits, without an event for those behind', async () => {
+  test("refreshes a waiter's queue entry without emitting a watch event", async () => {
     await ask('POST', '/mod/v2/lock/k', 'ttl=100&value=a')
     await waitFor('k', 'ttl=1&value=b', 2)
     const { store } = http.member
@@ -93,22 +93,25 @@ describe('a lock', () => {
     expect(events).toBe(0)
   })
 
-  test('is waited for as long as `timeout` says, and the place is given up', async () => {
+  test('stops waiting after `timeout` and removes the queue entry', async () => {
     await ask('POST', '/mod/v2/lock/k', 'ttl=100&value=a')
     expect(await ask('POST', '/mod/v2/lock/k', 'ttl=100&timeout=0')).toMatch(/^500 waiting ended/)
     expect(places('k')).toEqual(['a'])
   })
 
-  test.each(['2147484', '4294968', '999999999'])('is waited for however long `timeout` is: %s s', async (timeout) => {
-    await ask('POST', '/mod/v2/lock/k', 'ttl=0&value=a')
-    const b = await waitFor('k', `ttl=0&value=b&timeout=${timeout}`, 2)
-    for (let count = 0; count < 5; count += 1) await ask('GET', '/mod/v2/lock/k')
-    expect(places('k')).toEqual(['a', 'b'])
-    await ask('DELETE', '/mod/v2/lock/k?value=a')
-    expect(await answerOf(b)).toMatch(/^200 /)
-  })
+  test.each(['2147484', '4294968', '999999999'])(
+    'keeps waiting with a very large `timeout` of %s s',
+    async (timeout) => {
+      await ask('POST', '/mod/v2/lock/k', 'ttl=0&value=a')
+      const b = await waitFor('k', `ttl=0&value=b&timeout=${timeout}`, 2)
+      for (let count = 0; count < 5; count += 1) await ask('GET', '/mod/v2/lock/k')
+      expect(places('k')).toEqual(['a', 'b'])
+      await ask('DELETE', '/mod/v2/lock/k?value=a')
+      expect(await answerOf(b)).toMatch(/^200 /)
+    },
+  )
 
-  test('is waited for without writes between two signs of life, however long the TTL is', async () => {
+  test('does not write between refreshes of a waiter with a very long TTL', async () => {
     await ask('POST', '/mod/v2/lock/k', 'ttl=0&value=a')
     await waitFor('k', 'ttl=99999999&value=b', 2)
     const before = http.member.appliedIndex
@@ -116,7 +119,7 @@ describe('a lock', () => {
     expect(http.member.appliedIndex).toBe(before)
   })
 
-  test('gets one sign of life at a time', async () => {
+  test('has at most one refresh in flight for a waiter', async () => {
     await ask('POST', '/mod/v2/lock/k', 'ttl=0&value=a')
     await waitFor('k', 'ttl=1&value=b', 2)
     http.member.holds = true
@@ -128,7 +131,7 @@ describe('a lock', () => {
     http.member.release()
   })
 
-  test('loses a place whose client went away', async () => {
+  test('removes the queue entry of a client that disconnects', async () => {
     await ask('POST', '/mod/v2/lock/k', 'ttl=100&value=a')
     const b = await waitFor('k', 'ttl=100&value=b', 2)
     b.close()
@@ -136,14 +139,14 @@ describe('a lock', () => {
     expect(http.member.store.watchers.count).toBe(0)
   })
 
-  test('tells one who waits that its place was released by somebody else', async () => {
+  test('returns an error to a waiter whose queue entry another client has released', async () => {
     await ask('POST', '/mod/v2/lock/k', 'ttl=100&value=a')
     const b = await waitFor('k', 'ttl=100&value=b', 2)
     await ask('DELETE', '/mod/v2/lock/k?value=b')
     expect(await answerOf(b)).toMatch(/^500 the place in the queue expired or was released/)
   })
 
-  test('is the same one for a value that has a place already', async () => {
+  test('reuses the existing queue entry for the same value', async () => {
     expect(await ask('POST', '/mod/v2/lock/k', 'ttl=100&value=a')).toBe('200 2')
     expect(await ask('POST', '/mod/v2/lock/k', 'ttl=100&value=a')).toBe('200 2')
     expect(places('k')).toEqual(['a'])
@@ -161,24 +164,24 @@ describe('a lock', () => {
     ['DELETE', 'k?index=1', undefined, 100],
     ['GET', 'k?field=x', undefined, 209],
     ['GET', 'k', undefined, 100],
-  ] as const)('%s %s %s is refused with %i', async (method, key, form, code) => {
+  ] as const)('rejects %s %s with form %s with error code %i', async (method, key, form, code) => {
     expect(JSON.parse((await http.ask(method, `/mod/v2/lock/${key}`, form)).body)).toMatchObject({ errorCode: code })
     expect(places('k')).toEqual([])
   })
 
-  test('tells what got in the way of the member', async () => {
+  test('returns error code 300 when the cluster times out', async () => {
     http.member.refusal = 'MUSTER_TIMEOUT'
     expect(await ask('POST', '/mod/v2/lock/k', 'ttl=1')).toMatch(/^500 .*"errorCode":300/)
     expect(await ask('GET', '/mod/v2/lock/k')).toMatch(/^500 .*"errorCode":300/)
   })
 
-  test('has no name of none, and a longest name', async () => {
+  test('rejects an empty or overlong lock name', async () => {
     expect(await ask('POST', '/mod/v2/lock/', 'ttl=1')).toBe('404 404 page not found\n')
     expect(await ask('POST', `/mod/v2/lock/${'k'.repeat(4096)}`, 'ttl=1')).toMatch(/keyBytesMax/)
   })
 })
 
-test('more requests than may wait for locks are refused, and others end when the server closes', async () => {
+test('rejects lock requests beyond locksMax, and ends waiting requests when the server closes', async () => {
   await http.close()
   http = await startHttp({ legacyEndpoints: true, limits: { locksMax: 1 } })
   await ask('POST', '/mod/v2/lock/k', 'ttl=100&value=a')
@@ -190,8 +193,8 @@ test('more requests than may wait for locks are refused, and others end when the
   expect(places('k')).toEqual(['a'])
 })
 
-describe('a leader', () => {
-  test('is who holds the lock by its name', async () => {
+describe('the leader module', () => {
+  test('elects, renews, reports and removes a leader by name', async () => {
     expect(await ask('PUT', '/mod/v2/leader/k', 'name=a&ttl=10')).toBe('200 2')
     expect(await ask('PUT', '/mod/v2/leader/k', 'name=a&ttl=20')).toBe('200 2')
     expect(await ask('GET', '/mod/v2/leader/k')).toBe('200 a')
@@ -202,7 +205,7 @@ describe('a leader', () => {
     expect(await ask('DELETE', '/mod/v2/leader/k')).toMatch(/"errorCode":206/)
   })
 
-  test('is elected and renewed by a client that closes its sending side, as nc does', async () => {
+  test('elects and renews for a client that half-closes its connection, as nc does', async () => {
     for (const ttl of [10, 20]) {
       const connection = await http.connect()
       connection.socket.end(requestText('PUT', '/mod/v2/leader/k', `name=a&ttl=${ttl}`))
@@ -210,7 +213,7 @@ describe('a leader', () => {
     }
   })
 
-  test('is never a candidate that went away while it waited', async () => {
+  test('never elects a candidate that disconnected while waiting', async () => {
     await ask('PUT', '/mod/v2/leader/k', 'name=a&ttl=100')
     const b = await http.connect()
     b.send(requestText('PUT', '/mod/v2/leader/k', 'name=b&ttl=100'))
@@ -222,8 +225,8 @@ describe('a leader', () => {
   })
 })
 
-describe('the cluster', () => {
-  test('is told in the words of 0.4', async () => {
+describe('the etcd 0.4 cluster endpoints', () => {
+  test('return the leader, peers, machines and config in the format of etcd 0.4', async () => {
     expect(await ask('GET', '/v2/leader')).toBe('200 http://127.0.0.1:2380')
     expect(await ask('GET', '/v2/peers')).toBe('200 http://127.0.0.1:2379')
     const machine =
@@ -234,7 +237,7 @@ describe('the cluster', () => {
     expect(await ask('GET', '/v2/admin/config')).toBe('200 {"activeSize":9,"removeDelay":1800,"syncInterval":5}')
   })
 
-  test('loses a machine by its name, if it can', async () => {
+  test('remove a machine by name, and return 404 if it is unknown or 500 if removal fails', async () => {
     const removed: string[] = []
     let ok = true
     http.member.memberChanges.remove = (id, done) => {
@@ -248,13 +251,13 @@ describe('the cluster', () => {
     expect(removed).toEqual([http.member.memberId, http.member.memberId])
   })
 
-  test('has no leader during an election', async () => {
+  test('return error code 301 for /v2/leader during an election', async () => {
     http.member.knowsLeader = false
     expect(await ask('GET', '/v2/leader')).toBe('500 {"errorCode":301,"message":"During Leader Election","index":1}\n')
   })
 })
 
-test('none of it is there unless asked for', async () => {
+test('the legacy endpoints return 404 unless they are enabled', async () => {
   await http.close()
   http = await startHttp()
   for (const path of ['/mod/v2/lock/k', '/mod/v2/leader/k', '/v2/leader', '/v2/peers', '/v2/admin/machines']) {

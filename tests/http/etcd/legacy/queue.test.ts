@@ -1,4 +1,4 @@
-/** Places in the queue of a lock, among whatever else lies in its directory. */
+/** Tests the wait queue of a lock, whose directory may also contain other keys. */
 import { expect, test } from 'vitest'
 import { firstPlace, numberOf, positionOf } from '../../../../src/http/etcd/legacy/queue.ts'
 import type { Node } from '../../../../src/store/tree/node.ts'
@@ -17,14 +17,14 @@ function lockWith(names: Readonly<Record<string, string | undefined>>): Node | u
   return member.store.tree.find(LOCK)
 }
 
-test('the first is the one of the least number, whatever the order of writing', () => {
+test('the first queue entry is the one with the lowest index, regardless of write order', () => {
   const queue = lockWith({ [keyOf(12)]: 'c', [keyOf(9)]: 'b', [keyOf(3)]: 'a' })
   expect(firstPlace(queue, () => true)?.value).toBe('a')
   expect(firstPlace(queue, ({ value }) => value !== 'a')?.value).toBe('b')
   expect(firstPlace(queue, ({ value }) => value === 'd')).toBeUndefined()
 })
 
-test('each stands behind the one before it', () => {
+test('each queue entry waits for the entry with the next lower index', () => {
   const queue = lockWith({ [keyOf(12)]: 'c', [keyOf(3)]: 'a', [keyOf(9)]: 'b' })
   expect([3, 9, 12].map((index) => positionOf(queue, keyOf(index)))).toEqual([
     'first',
@@ -34,7 +34,7 @@ test('each stands behind the one before it', () => {
   expect(positionOf(queue, keyOf(4))).toBe('gone')
 })
 
-test('directories and other names are no places', () => {
+test('directories and keys with other names are not queue entries', () => {
   const other = `${LOCK}/0000000000000000000x`
   const queue = lockWith({ [keyOf(1)]: undefined, [`${LOCK}/00`]: 'x', [other]: 'y', [keyOf(7)]: 'a' })
   expect(firstPlace(queue, () => true)?.value).toBe('a')
@@ -45,15 +45,15 @@ test('directories and other names are no places', () => {
   ])
 })
 
-test('there may be no queue', () => {
+test('treats a missing lock directory as an empty queue', () => {
   expect([firstPlace(undefined, () => true), positionOf(undefined, keyOf(1))]).toEqual([undefined, 'gone'])
 })
 
-test('the number of a place has no zeros before it', () => {
+test('the index of a queue entry is returned without leading zeros', () => {
   expect(numberOf(keyOf(42))).toBe('42')
 })
 
-test('a question looks at each key a fixed number of times, however many wait', () => {
+test('queue lookups take time linear in the number of waiters', () => {
   let looks = 0
   const children = new Map<string, Node>()
   for (let index = 2000; index > 0; index -= 1) {
