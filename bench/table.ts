@@ -36,7 +36,7 @@ export function linesOf(row: BenchRow, samples: readonly RoundSamples[]): readon
     return {
       row: row.name,
       title: row.title,
-      measure: metric,
+      metric,
       values,
       ratio,
       reached: isGoalReached(goal, values[0], ratio),

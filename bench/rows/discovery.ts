@@ -46,7 +46,7 @@ export const discoveryJobs: readonly DeploymentJob[] = [
 
 function jobsFor(deployment: DeploymentKind, cases: readonly DiscoveryCase[]): readonly DeploymentJob[] {
   return cases.map(([name, title, measure, metrics]) => ({
-    rows: [{ name, title, measures: metrics }],
+    rows: [{ name, title, metrics }],
     site: deployment,
     measure,
   }))

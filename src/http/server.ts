@@ -126,7 +126,7 @@ export class HttpServer {
       checkLogin: (request, done) => context.guard.identify(request, ({ user }) => done(user !== undefined)),
       cors,
     })
-    const parts = { limits, log, clients, makeSecureServer: options.makeSecureServer, answersHalfClosed: true }
+    const parts = { limits, log, clients, makeSecureServer: options.makeSecureServer, supportsHalfClose: true }
     // The fast path ignores the `Host` and `StateOrigin` headers, which a host whitelist and CORS need.
     const usesFastPath = !restrictsAllClients(hosts) && (options.cors === undefined || options.cors.length === 0)
     const serveFastPath = usesFastPath ? createFastPathHandler(this.#keys, this.#streams, context) : undefined

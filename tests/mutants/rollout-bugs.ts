@@ -45,7 +45,7 @@ export const ROLLOUT_BUGS: readonly Bug[] = [
     3,
     'a sick copy judges a change',
     'src/rollout/queue.ts',
-    'report.isStarting !== true && !isSick(report)',
+    'report.isStarting !== true && !isUnhealthy(report)',
     'report.isStarting !== true',
   ),
   bug(3, 'a large version is not split', 'src/agents/rollout/coordinator.ts', 'PARTS_MAX = 4096', 'PARTS_MAX = 1'),
@@ -60,8 +60,8 @@ export const ROLLOUT_BUGS: readonly Bug[] = [
     4,
     'a pipeline writes before it has looked',
     'bin/muster/config/apply.ts',
-    'wait.isWanted && flags.dryRun !== true',
-    'wait.isWanted && flags.dryRun === true',
+    'wait.isEnabled && flags.dryRun !== true',
+    'wait.isEnabled && flags.dryRun === true',
   ),
   bug(
     5,
@@ -74,7 +74,7 @@ export const ROLLOUT_BUGS: readonly Bug[] = [
     6,
     'a group turns off the last good file',
     'src/agents/rollout/group.ts',
-    'this.#present?.copy.trials.isOnTrial === true',
+    'this.#current?.participant.trials.isOnTrial === true',
     'true',
   ),
   bug(

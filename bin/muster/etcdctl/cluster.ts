@@ -236,7 +236,7 @@ export class EtcdctlCluster {
       signal,
       ...(json === true ? { contentType: 'application/json' } : {}),
       ...(isLongPoll === true
-        ? { waits: isLongPoll, timeoutMs: NO_LIMIT_MS, bodyTimeoutMs: 0 }
+        ? { waits: true, timeoutMs: NO_LIMIT_MS, bodyTimeoutMs: 0 }
         : { timeoutMs: this.#timeoutMs }),
     })
   }

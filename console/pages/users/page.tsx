@@ -19,7 +19,7 @@ import { Roles } from './roles.tsx'
 import { Tokens } from './tokens.tsx'
 import { Users } from './users.tsx'
 
-type LoadState = { readonly book: AuthState } | { readonly problem: string } | 'not allowed' | undefined
+type LoadState = { readonly auth: AuthState } | { readonly problem: string } | 'not allowed' | undefined
 
 export function UsersPage() {
   const loadState = useSignal<LoadState>(undefined)
@@ -31,7 +31,7 @@ export function UsersPage() {
     const abortController = new AbortController()
     readAuthState(cluster.value, abortController.signal).then(
       (auth) => {
-        loadState.value = { book: auth }
+        loadState.value = { auth }
       },
       (error: unknown) => {
         if (abortController.signal.aborted) return
@@ -71,17 +71,17 @@ export function UsersPage() {
           </div>
         </Notice>
       )}
-      {typeof current === 'object' && 'book' in current && (
+      {typeof current === 'object' && 'auth' in current && (
         <>
-          <AuthSwitch auth={current.book} onChange={reload} />
+          <AuthSwitch auth={current.auth} onChange={reload} />
           <div class="people">
             <div class="column">
-              <Users auth={current.book} onChange={reload} />
-              {current.book.tokens !== undefined && <Tokens tokens={current.book.tokens} onChange={reload} />}
+              <Users auth={current.auth} onChange={reload} />
+              {current.auth.tokens !== undefined && <Tokens tokens={current.auth.tokens} onChange={reload} />}
             </div>
             <div class="column">
-              <Roles auth={current.book} onChange={reload} />
-              <PathCheck auth={current.book} />
+              <Roles auth={current.auth} onChange={reload} />
+              <PathCheck auth={current.auth} />
             </div>
           </div>
         </>

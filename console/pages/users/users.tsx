@@ -49,7 +49,7 @@ export function Users({ auth, onChange }: SectionProps) {
         )}
       />
       {dialog?.kind === 'new' && <NewUser auth={auth} onClose={close} />}
-      {dialog?.kind === 'change' && <ChangeUser book={auth} user={dialog.entry} onClose={close} />}
+      {dialog?.kind === 'change' && <ChangeUser auth={auth} user={dialog.entry} onClose={close} />}
       {dialog?.kind === 'delete' && <DeleteUser user={dialog.entry} onClose={close} />}
     </>
   )
@@ -73,12 +73,12 @@ function NewUser({ auth, onClose }: { readonly auth: AuthState; readonly onClose
 }
 
 interface EditUserProps {
-  readonly book: AuthState
+  readonly auth: AuthState
   readonly user: UserWithRoles
   readonly onClose: () => void
 }
 
-function ChangeUser({ book: auth, user, onClose }: EditUserProps) {
+function ChangeUser({ auth, user, onClose }: EditUserProps) {
   const held = user.roles.map(({ role }) => role)
   const submit = async (fields: FormData): Promise<void> => {
     const selectedRoles = new Set(fields.getAll('role').map(String))
@@ -98,7 +98,7 @@ function ChangeUser({ book: auth, user, onClose }: EditUserProps) {
   )
 }
 
-function DeleteUser({ user: { user }, onClose }: Omit<EditUserProps, 'book'>) {
+function DeleteUser({ user: { user }, onClose }: Omit<EditUserProps, 'auth'>) {
   return (
     <FormDialog
       title={`Delete ${user}?`}

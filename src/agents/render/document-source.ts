@@ -191,7 +191,7 @@ class FollowedDocuments {
   #flagRestart(views: FeedViews): FeedViews {
     const isRestart = this.#isRestart
     this.#isRestart = false
-    return isRestart ? new Map([...views].map(([path, view]) => [path, { ...view, isAnew: isRestart }])) : views
+    return isRestart ? new Map([...views].map(([path, view]) => [path, { ...view, isRestart }])) : views
   }
 }
 
