@@ -11,7 +11,7 @@ const PROGRAM = `
   import { CachedScripts } from ${JSON.stringify(join(ROOT, 'bin/loading/cached-scripts.ts'))}
   const scripts = new CachedScripts(process.argv[2])
   console.log(scripts.load(process.argv[1]).answer())
-  scripts.keep()`
+  scripts.save()`
 
 async function setUp() {
   const folder = await scratchDir()

@@ -5,8 +5,8 @@ import { NODE, ROOT } from '../support/child.ts'
 import { startChild } from '../support/scratch.ts'
 
 const TUNING = `
-  import { keepPausesShort } from ${JSON.stringify(join(ROOT, 'bin/musterd/gc-tuning.ts'))}
-  if (process.argv[1] === 'tuned') keepPausesShort()`
+  import { tuneGarbageCollector } from ${JSON.stringify(join(ROOT, 'bin/musterd/gc-tuning.ts'))}
+  if (process.argv[1] === 'tuned') tuneGarbageCollector()`
 
 /** Allocates as a member under load does, and prints the most MiB that the young generation held once it had grown. */
 const ALLOCATING = `

@@ -41,7 +41,7 @@ test('records the duration of successful synced disk writes only', async () => {
   const real = await new MemoryFiles().open()
   await loadOrFound(real)
   const disk = timedDisk(real, (ms) => metrics.observeSync(ms + 5))
-  const inTerm = (term: number) => ({ facts: { hardState: { term, vote: undefined, commitIndex: 0 } } })
+  const inTerm = (term: number) => ({ metadata: { hardState: { term, vote: undefined, commitIndex: 0 } } })
   const write = vi.spyOn(real, 'write')
   await disk.write(inTerm(2), true)
   await disk.write(inTerm(3), false)

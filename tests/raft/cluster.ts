@@ -75,7 +75,7 @@ export class Cluster {
       this.#say(describeStatus(this.#core(id).status()))
     },
     forget: (id, index) => this.#member(id).forget(Number(index)),
-    logConflict: (id) => {
+    contradiction: (id) => {
       const found = this.#core(id).logConflict
       this.#say(
         found === undefined ? `${id} contradicts nobody` : `${id} ${found.kind} ${found.member} at ${found.index}`,

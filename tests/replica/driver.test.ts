@@ -13,7 +13,7 @@ import { startDriven, until } from './driven.ts'
 describe('the driver', () => {
   test('notifies followers 2 ms after the latest commit, and repeated calls do not delay that', async () => {
     const { driver, replica } = await startDriven()
-    const told = vi.spyOn(replica, 'tellCommit')
+    const told = vi.spyOn(replica, 'broadcastCommit')
     vi.useFakeTimers({ toFake: ['setTimeout'] })
     onTestFinished(() => void vi.useRealTimers())
     const counts = [5, 6, 7, 7, 7, 7].map((commitIndex) => {

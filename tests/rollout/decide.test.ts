@@ -136,7 +136,7 @@ class World {
       while (this.late.length > 0) this.deliver()
       for (const copy of this.copies) for (const step of ['see', 'read', 'lead', 'act', 'work']) this[step](copy)
     }
-    check(this.copies.length === 0 || this.lane.turns.size === 0, 'a turn has outlived its round')
+    check(this.copies.length === 0 || this.lane.slots.size === 0, 'a turn has outlived its round')
     return statusOf(this.lane)
   }
 }
@@ -193,5 +193,5 @@ test('an update slot that was taken late is not revoked by a coordinator that sa
   for (const copy of world.copies) world.see(copy)
   world.act(first)
   world.lead(lead)
-  expect(world.lane.turns.get(first.id)).toMatchObject({ isTaken: true })
+  expect(world.lane.slots.get(first.id)).toMatchObject({ isTaken: true })
 })

@@ -13,7 +13,7 @@ import type { Command } from '../../src/store/commands/command.ts'
 import { realClock, TestMember } from './peer-members.ts'
 import { StoreRig, WALL_MS } from './store-rig.ts'
 
-const PACE = { lookMs: 10, intervalMs: 20, afterJoinIntervalMs: 10, timeoutMs: 1000 }
+const PACE = { pollIntervalMs: 10, intervalMs: 20, afterJoinIntervalMs: 10, timeoutMs: 1000 }
 
 export interface ComparedOptions {
   /** Answers in place of the member. Null: it is of a release that knows nothing of comparisons. */

@@ -108,7 +108,7 @@ export class MemoryFiles {
       openMark: alive(() => {
         this.mark ??= 0
         return {
-          note: (count) => change(() => this.#note(count)),
+          record: (count) => change(() => this.#note(count)),
           sync: () => change(() => this.syncMark()),
           close: () => DONE,
         }

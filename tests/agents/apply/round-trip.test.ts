@@ -135,7 +135,7 @@ test('each value keeps its original notation, and is converted only when exporte
   expect(json).toBe(
     '{"on":"no","404":"no","200":31,"v":1.10,"zip":"01234","big":12345678901234567890,"none":null,"blank":null,"flag":true,"far":".inf"}',
   )
-  expect(value).toMatchObject({ bigint: 12345678901234567890n, far: Number.POSITIVE_INFINITY })
+  expect(value).toMatchObject({ big: 12345678901234567890n, far: Number.POSITIVE_INFINITY })
   expect((await compare(client, wanted(json, 'json'), true)).plan.differences).toEqual([])
   const other = 'n = 1_000\nt = {a = 1}\nd = 2026-01-01T10:00:00+01:00\n\n[[s]]\nx = []\n'
   await put(client, wanted(other, 'toml'), true)

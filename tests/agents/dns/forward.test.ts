@@ -112,7 +112,7 @@ test.each([
   [{ forwardServiceNames: true }, '127.0.0.1', 'web.service.muster.corp.test', 'forwarded'],
   [{}, '127.0.0.1', 'www.muster.test', 'forwarded'],
 ])('with %j, a query from %s for %s is %s', async (flags, from, name, expected) => {
-  const forwarder = { isOpen: true, ask: async () => 'forwarded' }
+  const forwarder = { isEnabled: true, forward: async () => 'forwarded' }
   const responder = new Responder({
     zone: { domainOf() {} },
     forwarder,

@@ -12,14 +12,14 @@ const source = (path: string): string => JSON.stringify(new URL(path, import.met
 /** Prints what becomes of questions to each server. An error that nobody hears ends it with status 1. */
 const SCRIPT = `
 import { Forwarder } from ${source('../../../src/agents/dns/forward.ts')}
-import { Hosts } from ${source('../../../src/agents/dns/hosts.ts')}
-import { readQuestion } from ${source('../../../src/agents/dns/question.ts')}
+import { HostResolver } from ${source('../../../src/agents/dns/hosts.ts')}
+import { parseQuestion } from ${source('../../../src/agents/dns/question.ts')}
 import { encode } from 'dns-packet'
-const question = readQuestion(encode({ type: 'query', id: 7, questions: [{ type: 'A', name: 'other.test' }] }))
+const question = parseQuestion(encode({ type: 'query', id: 7, questions: [{ type: 'A', name: 'other.test' }] }))
 for (const server of JSON.parse(process.argv[1])) {
   const forwarder = new Forwarder([server])
-  console.log(await forwarder.ask(question, false), await forwarder.ask(question, true))
-  console.log(await new Hosts([server]).lookUp('other.test', 4))
+  console.log(await forwarder.forward(question, false), await forwarder.forward(question, true))
+  console.log(await new HostResolver([server]).lookUp('other.test', 4))
 }`
 
 test.skipIf(!hasNamespaces)(

@@ -15,7 +15,7 @@ import { once } from 'node:events'
 import { readdirSync } from 'node:fs'
 import { DnsSockets } from ${JSON.stringify(new URL('../../../src/agents/dns/sockets.ts', import.meta.url).href)}
 execSync('ip link set lo up')
-const responder = { answer: (packet, from, isTcp, to) => Buffer.from(packet + ' ' + from + ' ' + to) }
+const responder = { respond: (packet, from, isTcp, to) => Buffer.from(packet + ' ' + from + ' ' + to) }
 const servers = await Promise.all(['0.0.0.0', '::'].map((host) => DnsSockets.open({ host, port: 5353 }, responder)))
 async function ask(...hosts) {
   const isSix = hosts[0].includes(':')

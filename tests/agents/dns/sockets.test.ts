@@ -18,7 +18,7 @@ test.each([false, true])(
       const reply = Buffer.alloc(ANSWER_BYTES)
       return isLate ? Promise.resolve(reply) : reply
     }
-    const sockets = await DnsSockets.open({ host: '127.0.0.1', port: 0 }, { answer } as unknown as Responder)
+    const sockets = await DnsSockets.open({ host: '127.0.0.1', port: 0 }, { respond: answer } as unknown as Responder)
     onTestFinished(() => sockets.close())
     const client = connect({ host: '127.0.0.1', port: sockets.address.port })
     onTestFinished(() => void client.destroy())

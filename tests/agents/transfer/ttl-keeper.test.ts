@@ -15,7 +15,7 @@ interface Held {
 }
 
 interface Running {
-  readonly retention: TtlKeeper
+  readonly keeper: TtlKeeper
   /** What was written to the target. */
   readonly refreshed: string[]
   /** Looks and refreshes that wait to be let go, when held. */
@@ -39,7 +39,7 @@ function alive(path: string): TreeNode {
 
 function run(keeper: TtlKeeper, holds: Holds = {}): Running {
   const started: Omit<Running, 'running'> = {
-    retention: keeper,
+    keeper,
     refreshed: [],
     looks: [],
     refreshes: [],

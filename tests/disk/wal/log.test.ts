@@ -63,7 +63,7 @@ test('starts a new segment when one is full, and keeps the log metadata', async 
   await log.write({ metadata: { isRestored: true }, entries: [entry(1)] }, true)
   await append(files, entriesTo(7).slice(1))
   expect(segmentsOf(files).map((path) => files.files.get(path)?.length)).toEqual([3, 3, 1].map((n) => n * RECORD_BYTES))
-  expect(await recover(files)).toMatchObject({ facts: { isRestored: true }, entries: entriesTo(7) })
+  expect(await recover(files)).toMatchObject({ metadata: { isRestored: true }, entries: entriesTo(7) })
 })
 
 test.each([

@@ -48,7 +48,7 @@ function* tears(record: Buffer): Generator<Buffer> {
 /** With sound records at the beginnings of sectors, where the value of a record at `position` has them. */
 function lookalike(position: number, salt: number, isPlaced: boolean): Buffer {
   const records = [1, 2].map((sector) => {
-    const record = { sequence: 100 + sector, firstSegment: 1, facts: { isRestored: true as const }, entries: [] }
+    const record = { sequence: 100 + sector, firstSegment: 1, metadata: { isRestored: true as const }, entries: [] }
     return encodeRecord(record, salt, isPlaced ? position + sector * SECTOR_BYTES : 0, Buffer.alloc(0)).bytes
   })
   return Buffer.concat([Buffer.alloc(SECTOR_BYTES - (USED_BYTES - 1100), 'x'), ...records])

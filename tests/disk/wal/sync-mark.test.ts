@@ -28,7 +28,7 @@ test.each([QUICK_MS, SLOW_MS])(
     mark.record(2, ms)
     mark.record(3, ms)
     await mark.close()
-    expect(await readMark(folder)).toEqual({ count: 3, place: 0 })
+    expect(await readMark(folder)).toEqual({ count: 3, slot: 0 })
   },
 )
 
@@ -40,7 +40,7 @@ test('falls back to the other slot if one is corrupted, and returns undefined if
   await mark.close()
   const path = join(folder, MARK_FILE)
   writeFileSync(path, readFileSync(path).fill(0xff, 3, 4))
-  expect(await readMark(folder)).toEqual({ count: 1, place: 1 })
+  expect(await readMark(folder)).toEqual({ count: 1, slot: 1 })
   writeFileSync(path, readFileSync(path).fill(0xff, 515, 516))
   expect(await readMark(folder)).toBeUndefined()
 })

@@ -68,7 +68,7 @@ async function start({ login, before = [] }) {
   /** The member applies `missed` only when it next waits for the cluster. @returns what applies it earlier. */
   const fallBehind = (missed) => {
     const catchUp = vi.fn().mockImplementationOnce(missed)
-    for (const name of ['write', 'quorumRead', 'healthy', 'openSavedState', 'readPast']) {
+    for (const name of ['write', 'quorumRead', 'healthy', 'openSavedState', 'readHistory']) {
       const original = member[name].bind(member)
       member[name] = (...args) => {
         catchUp()
@@ -207,7 +207,7 @@ describe('a revoked login', () => {
       // Only a large listing is queued.
       for (let at = 0; at <= 1000; at += 1) set(`/${at}`, '')
       const { add } = TimeSlicer.prototype
-      vi.spyOn(TimeSlicer.prototype, 'first').mockReturnValueOnce(false)
+      vi.spyOn(TimeSlicer.prototype, 'runNow').mockReturnValueOnce(false)
       vi.spyOn(TimeSlicer.prototype, 'add').mockImplementationOnce(function (work) {
         change(AS_ROOT.revoke, role(SECRET, []))
         set('/db', SECRET)

@@ -8,7 +8,8 @@ import { ConnectionLimit } from '../../../src/http/connections/connection-limit.
 import { eventually } from '../../support/eventually.ts'
 import { requestText, startHttp } from '../../support/http-member.ts'
 
-const takes = (limit, addresses) => [...addresses].filter((remoteAddress) => limit.take({ remoteAddress })).join('')
+const takes = (limit, addresses) =>
+  [...addresses].filter((remoteAddress) => limit.tryAcquire({ remoteAddress })).join('')
 
 test('when one client uses the whole limit, other clients may exceed it by a quarter', () => {
   const limit = new SharedLimit(8)

@@ -19,7 +19,7 @@ function makeWriter() {
   const checkpoints = new Checkpoints({ entries: 10, bytes: 1e9 }, 1)
   const flusher = new Flusher()
   const raft = {
-    heldIndex: Number.POSITIVE_INFINITY,
+    retainAfterIndex: Number.POSITIVE_INFINITY,
     compact: (index: number) => ({ index, term: 1, stampMs: 0, membership }),
   }
   const writer = new DiskWriteBuilder(
@@ -43,13 +43,13 @@ describe('the disk write for a Raft batch', () => {
   test('contains the entries and the hard state, and is synced', () => {
     const entries = [makeEntry(2, 2), makeEntry(3, 2)]
     expect(makeWriter().build({ entries, hardState: HARD, mustSync: true })).toEqual({
-      ...{ facts: { hardState: HARD }, entries, startsAnew: false, sync: true, checkpoint: undefined },
+      ...{ metadata: { hardState: HARD }, entries, startsAnew: false, sync: true, checkpoint: undefined },
     })
   })
 
   test('is not synced if only the commit index changed, unless a flush was requested', () => {
     const { build, flusher } = makeWriter()
-    expect(build({ hardState: HARD })).toMatchObject({ facts: { hardState: HARD }, sync: false })
+    expect(build({ hardState: HARD })).toMatchObject({ metadata: { hardState: HARD }, sync: false })
     flusher.request(() => {})
     expect(build({ hardState: HARD })).toMatchObject({ sync: true })
   })
@@ -62,7 +62,7 @@ describe('the disk write for a Raft batch', () => {
     const { build, checkpoints, membership } = makeWriter()
     const snapshot = { index: 50, term: 4, stampMs: 999, membership }
     const write = build({ snapshot }, 7)
-    expect(write).toMatchObject({ facts: { logStart: snapshot, generation: 7 }, startsAnew: true, sync: true })
+    expect(write).toMatchObject({ metadata: { logStart: snapshot, generation: 7 }, startsAnew: true, sync: true })
     expect(checkpoints.savedIndex).toBe(50)
   })
 
@@ -79,7 +79,11 @@ describe('the log', () => {
     const first = apply(10)
     expect([first?.metadata, apply(5)?.metadata]).toEqual([{}, {}])
     first?.checkpoint?.onFinished(true)
-    expect(writer.build(undefined)).toMatchObject({ facts: { logStart: { index: 11 } }, startsAnew: false, sync: true })
+    expect(writer.build(undefined)).toMatchObject({
+      metadata: { logStart: { index: 11 } },
+      startsAnew: false,
+      sync: true,
+    })
     expect(apply(4)?.metadata).toEqual({})
   })
 
@@ -88,14 +92,14 @@ describe('the log', () => {
     apply(10)?.checkpoint?.onFinished(false)
     const whole = apply(3)
     expect([whole?.metadata, whole?.checkpoint?.isFull]).toEqual([{}, true])
-    raft.heldIndex = 2
+    raft.retainAfterIndex = 2
     whole?.checkpoint?.onFinished(true)
     expect(writer.build(undefined)?.metadata.logStart?.index).toBe(14)
   })
 
   test('keeps entries that a follower needs, even if a checkpoint covers them', () => {
     const { apply, writer, raft } = makeWriter()
-    raft.heldIndex = 4
+    raft.retainAfterIndex = 4
     apply(10)?.checkpoint?.onFinished(true)
     expect(writer.build(undefined)?.metadata.logStart?.index).toBe(4)
   })

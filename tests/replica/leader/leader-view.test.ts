@@ -67,7 +67,7 @@ describe('the leadership transferee', () => {
     matchIndex: 5,
     nextIndex: 6,
     recentActive: true,
-    answers: true,
+    repliedToHeartbeat: true,
     paused: false,
   } as const
   const status: RaftStatus = {

@@ -13,12 +13,20 @@ function makeSteward(clientUrls: readonly string[] = ['http://x:2']) {
   const attributes = { peerUrls: ['http://x:1'], name: '', clientUrls }
   store.addInitialMembers([ME, NEW].map((id) => ({ kind: 'putMember', id, ...attributes })))
   const steward = new LearnerPromotion({ roundMs: 1000, removalGraceMs: 5000 })
-  const state = { role: 'leader', commitIndex: 100, matchIndex: 0, progress: 'replicate', answers: true }
+  const state = { role: 'leader', commitIndex: 100, matchIndex: 0, progress: 'replicate', repliedToHeartbeat: true }
   const proposed: MemberChange[] = []
   const raft = {
     status: () => {
-      const { role, commitIndex, matchIndex, progress, answers } = state
-      const learner = { id: NEW, state: progress, matchIndex, nextIndex: 0, recentActive: true, answers, paused: false }
+      const { role, commitIndex, matchIndex, progress, repliedToHeartbeat } = state
+      const learner = {
+        id: NEW,
+        state: progress,
+        matchIndex,
+        nextIndex: 0,
+        recentActive: true,
+        repliedToHeartbeat,
+        paused: false,
+      }
       const membership = { voters: [ME], learners: [NEW] as MemberId[] }
       return { role, commitIndex, membership, progress: [learner] } as unknown as RaftStatus
     },
@@ -82,11 +90,11 @@ test('a learner is not promoted until it has published its client URLs', () => {
 test('a caught-up learner is not promoted until it replies to heartbeats', () => {
   const { state, proposed, at } = makeSteward()
   state.matchIndex = 100
-  state.answers = false
+  state.repliedToHeartbeat = false
   at(0)
   at(100)
   expect(proposed).toEqual([])
-  state.answers = true
+  state.repliedToHeartbeat = true
   at(200)
   expect(proposed).toHaveLength(1)
 })

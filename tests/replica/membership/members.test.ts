@@ -39,7 +39,7 @@ test('an added member becomes a learner, is listed, is passed to the transport a
   const membership = { voters: [replica.id], learners: [NEW] }
   expect(replica.members.membership).toEqual(membership)
   expect(saving).toMatchObject([
-    { sync: true, checkpoint: { membership }, facts: { hardState: { commitIndex: replica.commitIndex } } },
+    { sync: true, checkpoint: { membership }, metadata: { hardState: { commitIndex: replica.commitIndex } } },
   ])
   expect(replica.store.members.get(NEW)).toEqual({ id: NEW, name: '', peerURLs: URLS, clientURLs: [] })
   expect(told).toEqual([[[NEW, URLS]]])

@@ -27,7 +27,7 @@ describe('checkpoint scheduling', () => {
     for (const appliedIndex of [10, 20]) {
       expect(turn(9)).toBeUndefined()
       const checkpoint = turn(1)
-      expect(checkpoint).toMatchObject({ marks: { appliedIndex }, membership: MEMBERSHIP, isWhole: false })
+      expect(checkpoint).toMatchObject({ marks: { appliedIndex }, membership: MEMBERSHIP, isFull: false })
       checkpoint?.onFinished(true)
     }
   })
@@ -164,7 +164,7 @@ describe('checkpoints when disk space is low', () => {
     const { checkpoints, take, turn } = make({}, () => 'none')
     expect(turn(100)).toBeUndefined()
     checkpoints.request(() => {}, true)
-    expect(take()).toMatchObject({ isWhole: true })
+    expect(take()).toMatchObject({ isFull: true })
   })
 
   test('a keys-only checkpoint discards all event history', () => {

@@ -290,7 +290,7 @@ test.each([
 
 test('skips per-instance checks while all instances renew, and raises no alarm when they deregister', async () => {
   const rig = await fleet(FIVE)
-  using noted = vi.spyOn(Lease.prototype, 'note')
+  using noted = vi.spyOn(Lease.prototype, 'update')
   await rig.pass(95)
   expect(noted).not.toHaveBeenCalled()
   rig.renewing = ['a']

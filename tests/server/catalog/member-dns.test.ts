@@ -42,7 +42,7 @@ function serveMember({ store }, onIncomplete = () => {}) {
   return serve({
     openServices: (signal, onChange) => new GuestServices(catalog, store, signal, onChange),
     openSkydns: (signal, onChange) => new GuestSkydns(store, signal, onChange),
-    turns: new ReadThrottle(onIncomplete),
+    scheduler: new ReadThrottle(onIncomplete),
     onTooManyServices: onIncomplete,
   })
 }

@@ -21,7 +21,7 @@ function makeLeaving(isServing: boolean) {
   const warn = (_: object, message: string): number => warned.push(message)
   let letClientsGo = (): void => {}
   const leaving = new Removal({
-    replica: { id: ME, members: { isServed: () => state.isServed } as never },
+    replica: { id: ME, members: { receivesLog: () => state.isServed } as never },
     log: { debug: nothing, info: nothing, warn, error: nothing },
     isServing: () => isServing,
     closeClients: () => {

@@ -14,7 +14,7 @@ import { freePort } from '../../support/free-port.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const NAMES = ['m1', 'm2', 'm3'] as const
-const PACE = { lookMs: 20, intervalMs: 200, afterJoinIntervalMs: 50, timeoutMs: 5_000 }
+const PACE = { pollIntervalMs: 20, intervalMs: 200, afterJoinIntervalMs: 50, timeoutMs: 5_000 }
 
 interface Status {
   readonly role: string
@@ -95,7 +95,7 @@ function writing(home: Home): () => Promise<void> {
   const over = (async () => {
     for (let count = 0; !isOver; count += 1) {
       await home.put(`/busy/${count % 40}`, { value: String(count), ...(count % 3 === 0 ? { ttl: '1' } : {}) })
-      await wait(PACE.lookMs)
+      await wait(PACE.pollIntervalMs)
     }
   })()
   return async () => {

@@ -33,7 +33,7 @@ function memberWith(allowance: WriteAllowance, others: readonly (WriteAllowance 
     handOver: vi.fn(),
     alarms: new Alarms(SILENT),
   }
-  const memory = { stage: 'ample', ownLimitBytes: 1, share() {} }
+  const memory = { stage: 'ample', ownLimitBytes: 1, setVoterLimits() {} }
   const vitals = new PeerVitals({ replica, space, memory, clock: { wallMs: () => 0 } })
   for (const [at, id] of ['b', 'c'].entries()) vitals.exchange(id, { room: 'full', wallMs: 0, allowance: others[at] })
   const taken = (takes: (asked: Command) => boolean): string =>

@@ -21,7 +21,7 @@ test('aborting the wait lets an in-progress Paxos promise write finish before it
   const [log, over] = [new RecordedLog(), new AbortController()]
   const config = serverConfig({}, dataDir, { peer, client: 1 })
   const disk = Promise.withResolvers<void>()
-  const writeNote = vi.spyOn(takeoverFile, 'writeNote').mockReturnValueOnce(disk.promise)
+  const writeNote = vi.spyOn(takeoverFile, 'writeTakeoverFile').mockReturnValueOnce(disk.promise)
   const close = vi.spyOn(BootstrapListener.prototype, 'close')
   const ended = vi.fn()
   const waiting = negotiateTakeover({ data, config, tls: undefined, log, signal: over.signal }).catch(ended)

@@ -35,8 +35,8 @@ function withLog(_flags, run) {
 
 /** The exports that are replaced, by the end of their module's path. */
 const STAND_INS = {
-  'wire.ts': { Wire: SimWire },
-  'node-http-transport.ts': { ShortWire: SimWire },
+  'undici-transport.ts': { UndiciTransport: SimWire },
+  'node-http-transport.ts': { NodeHttpTransport: SimWire },
   'platform/process-tree.ts': { ProcessTree, getsOwnGroup: () => true },
   'platform/text-file.ts': { readTextFile: (path) => current().files.get(path) ?? '' },
   'supervisor/systemd-unit.ts': { unitWillSignalAll: () => false, unitHasSignalledAll: () => false },

@@ -21,7 +21,7 @@ import { FakeMember } from '../../support/fake-member.ts'
 import { now } from './scheduler.ts'
 
 export const VALUE_BYTES_MAX = 2048
-const UNLIMITED = { take: () => true, give() {} }
+const UNLIMITED = { tryAcquire: () => true, release() {} }
 
 export class SimStore extends FakeMember {
   isFull = false
@@ -32,11 +32,11 @@ export class SimStore extends FakeMember {
   readonly #context = {
     member: this,
     limits: { ...HTTP_LIMITS, valueBytesMax: VALUE_BYTES_MAX },
-    share: () => UNLIMITED,
+    createLimit: () => UNLIMITED,
     inFlight: UNLIMITED,
     slices: new TimeSlicer(1),
     meter: new RequestMeter(),
-    large: { decided() {} },
+    large: { release() {} },
     guard: { streams: { track: () => () => true } },
   }
   readonly #keys = new KeysHandler(this.#context)
@@ -115,7 +115,7 @@ export class SimStore extends FakeMember {
         const key = decodeURIComponent(path.slice('/v2/keys'.length))
         if (!may({ key, write: method !== 'GET' && method !== 'HEAD' })) throw unauthorizedError()
         const client = {
-          answer: (whole) => sendResponse(response, whole),
+          reply: (whole) => sendResponse(response, whole),
           stream: (write) => write(response),
           fail: (error) => Promise.reject(error),
         }
