@@ -14,9 +14,8 @@ import type { PeerErrorCode } from './errors.ts'
 import type { PeerIdentity } from './options.ts'
 import { BINDING_TABLE, BINDINGS_HEADER, MEMBER_ID } from './schemas.ts'
 
-/** The protocol versions that this build speaks. */
+/** The oldest protocol version that this build speaks. */
 const PROTOCOL_OLDEST = 3
-const PROTOCOL_NEWEST = 4
 
 /** Paths of the peer listener and the name of the upgraded protocol. */
 export const STREAM_PATH = '/muster/v1/peer/stream'
@@ -82,7 +81,7 @@ export function handshakeRequestHeaders(identity: PeerIdentity, to: MemberId): R
   return {
     ...(urls === '' || urls.length > URLS_LENGTH_MAX ? {} : { [URLS_HEADER]: urls }),
     [BINDINGS_HEADER]: JSON.stringify(bindings),
-    [HEADER.protocol]: `${oldestProtocol(identity)}-${PROTOCOL_NEWEST}`,
+    [HEADER.protocol]: `${oldestProtocol(identity)}-${identity.levels.supported}`,
     [HEADER.cluster]: identity.clusterId,
     [HEADER.from]: identity.memberId,
     [HEADER.to]: to,
@@ -119,12 +118,12 @@ export function checkHandshakeRequest(
   for (const name of Object.values(HEADER)) {
     if (text(name) === undefined) return invalidHeader(name, undefined)
   }
-  const protocol = commonProtocol(text(HEADER.protocol))
+  const protocol = commonProtocol(text(HEADER.protocol), identity)
   if (protocol === undefined) return invalidHeader(HEADER.protocol, text(HEADER.protocol))
   if (protocol > 0 && protocol < PROTOCOL_OLDEST)
     return { status: 409, code: 'MUSTER_PEER_PROTOCOL', message: RELEASE_TOO_OLD }
   if (protocol < oldestProtocol(identity)) {
-    const ours = `${oldestProtocol(identity)}-${PROTOCOL_NEWEST}`
+    const ours = `${oldestProtocol(identity)}-${identity.levels.supported}`
     const { message, ...rejection } = settingMismatch(
       409,
       'MUSTER_PEER_PROTOCOL',
@@ -195,7 +194,7 @@ export function checkHandshakeResponse(
   to: MemberId,
 ): PeerRejection | undefined {
   const protocol = headers[HEADER.protocol]
-  if ((commonProtocol(protocol) ?? 0) < oldestProtocol(identity))
+  if ((commonProtocol(protocol, identity) ?? 0) < oldestProtocol(identity))
     return invalidHeader(HEADER.protocol, String(protocol))
   if (headers[HEADER.cluster] !== identity.clusterId) {
     return settingMismatch(
@@ -250,10 +249,10 @@ function oldestProtocol({ levels }: PeerIdentity): number {
  * Returns the newest version in the header's range that is not newer than ours, 0 if all are newer, or undefined if the header is
  * malformed.
  */
-function commonProtocol(header: IncomingHttpHeaders[string]): number | undefined {
+function commonProtocol(header: IncomingHttpHeaders[string], { levels }: PeerIdentity): number | undefined {
   const [, oldest, newest] = /^([1-9]\d{0,5})-(\d{1,6})$/.exec(String(header))?.map(Number) ?? []
   if (oldest === undefined || newest === undefined || oldest > newest) return undefined
-  return oldest > PROTOCOL_NEWEST ? 0 : Math.min(newest, PROTOCOL_NEWEST)
+  return oldest > levels.supported ? 0 : Math.min(newest, levels.supported)
 }
 
 /** Parses comma-separated URLs. Returns undefined if they are invalid. */

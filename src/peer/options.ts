@@ -28,8 +28,11 @@ export interface PeerIdentity {
   readonly movedTo?: readonly string[]
   /** The binding table. Read for each handshake. */
   readonly roster: BindingTableData
-  /** The cluster's feature level (`store/commands/feature-level.ts`), and the highest that we agree to. Read for each handshake. */
-  readonly levels: { readonly inUse: number; readonly agreed: number }
+  /**
+   * The cluster's feature level (`store/commands/feature-level.ts`), the highest that we agree to, and the highest that this release
+   * supports. Read for each handshake.
+   */
+  readonly levels: { readonly inUse: number; readonly agreed: number; readonly supported: number }
 }
 
 /** All limits of the peer layer. */

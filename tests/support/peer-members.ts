@@ -282,6 +282,6 @@ export function identityOf(id: string): PeerIdentity {
     heartbeatMs: 100,
     electionMs: 1_000,
     roster,
-    levels: { inUse: 3, agreed: 4 },
+    levels: { inUse: 3, agreed: 4, supported: 4 },
   }
 }

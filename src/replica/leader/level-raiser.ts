@@ -1,6 +1,5 @@
 /**
- * Decides when the leader raises the feature level (`store/commands/feature-level.ts`) to `fences`: once the cluster has users or roles,
- * and every member agrees.
+ * Decides when the leader raises the feature level (`store/commands/feature-level.ts`) above the base level: once every member agrees.
  *
  * For a disconnected member its last handshake counts, because fences are needed most during a partition. If it was downgraded meanwhile,
  * the handshake keeps it out until it is upgraded again. A member that is added later with too low a level never becomes a voter.
@@ -8,7 +7,7 @@
 
 import type { MemberId, Membership, Term } from '../../raft/types.ts'
 import type { RaiseLevelCommand } from '../../store/commands/command.ts'
-import { FeatureLevel } from '../../store/commands/feature-level.ts'
+import { LEVEL_BASE, LEVEL_MAX, targetLevel } from '../../store/commands/feature-level.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
 /** Returns the highest feature level that a member, possibly this one, agrees to. 0 if it has not been reached since this process started. */
@@ -25,11 +24,12 @@ export class LevelRaiser {
 
   /** The command to propose, or undefined. */
   due(store: Pick<StateMachine, 'level' | 'auth'>, membership: Membership, term: Term): RaiseLevelCommand | undefined {
-    if (store.level >= FeatureLevel.fences || store.auth.index === 0 || this.#proposedTerm === term) return undefined
-    const isAgreed = [...membership.voters, ...membership.learners].every(
-      (id) => this.#agreed(id) >= FeatureLevel.fences,
-    )
-    return isAgreed ? { kind: 'raiseLevel', to: FeatureLevel.fences } : undefined
+    const hasUsersOrRoles = store.auth.index > 0
+    // This runs in every iteration, so the common case returns before it allocates.
+    if (store.level >= targetLevel(LEVEL_MAX, hasUsersOrRoles) || this.#proposedTerm === term) return undefined
+    const agreed = Math.min(...[...membership.voters, ...membership.learners].map(this.#agreed))
+    const to = targetLevel(agreed, hasUsersOrRoles)
+    return to > Math.max(store.level, LEVEL_BASE) ? { kind: 'raiseLevel', to } : undefined
   }
 
   proposed(term: Term): void {

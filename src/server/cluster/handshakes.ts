@@ -48,7 +48,7 @@ export class Handshakes {
         return replica().members.bindings.data
       },
       get levels() {
-        return { inUse: replica().store.level, agreed: agreedLevelOf(config) }
+        return { inUse: replica().store.level, agreed: agreedLevelOf(config), supported: LEVEL_MAX }
       },
     }
   }

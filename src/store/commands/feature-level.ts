@@ -16,7 +16,7 @@ export const FeatureLevel = {
   transactions: 2,
   /** Tokens, many changes of users and roles at once, purges, and shared renewals. */
   access: 3,
-  /** Writes carry a fence (`fence.ts`). It is raised once the cluster has a user or a role, so a cluster without any can go back to 1.3.0. */
+  /** Writes carry a fence (`fence.ts`). */
   fences: 4,
 } as const
 
@@ -28,10 +28,25 @@ export const LEVEL_BASE: number = FeatureLevel.access
 /** The highest level that this release supports. */
 export const LEVEL_MAX: number = Math.max(...Object.values(FeatureLevel))
 
-/** The oldest supported release that can run a cluster of this level. Undefined if that takes a release newer than this one. */
+/** The oldest supported release that can run a cluster of each level. A new level does not compile without its row. */
+const FIRST_RELEASES: Readonly<Record<(typeof FeatureLevel)[keyof typeof FeatureLevel], string>> = {
+  [FeatureLevel.first]: '1.3.0',
+  [FeatureLevel.transactions]: '1.3.0',
+  [FeatureLevel.access]: '1.3.0',
+  [FeatureLevel.fences]: '2.0.0',
+}
+
+/** Undefined if the level needs a release newer than this one. */
 export function firstReleaseOf(level: number): string | undefined {
-  if (level > LEVEL_MAX) return undefined
-  return level === FeatureLevel.fences ? '2.0.0' : '1.3.0'
+  return FIRST_RELEASES[level as keyof typeof FIRST_RELEASES]
+}
+
+/**
+ * The level to raise a cluster to, given the highest that all its members agree to. Fences protect only users and roles, so they alone are
+ * no reason to end the downgrade path of a cluster that has none.
+ */
+export function targetLevel(agreed: number, hasUsersOrRoles: boolean): number {
+  return agreed === FeatureLevel.fences && !hasUsersOrRoles ? LEVEL_BASE : agreed
 }
 
 const PATH = '0/level'

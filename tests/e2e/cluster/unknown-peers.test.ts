@@ -160,7 +160,7 @@ describe('unknown peers', () => {
       memberId: idOf(other.name),
       heartbeatMs: 100,
       electionMs: 1_000,
-      levels: { inUse: 3, agreed: 4 },
+      levels: { inUse: 3, agreed: 4, supported: 4 },
       roster: JSON.parse(String(listing.headers.get(BINDINGS_HEADER))),
     }
     const greeting = [
