@@ -1675,6 +1675,7 @@ components:
       required: [message]
       properties:
         message: { type: string }
+        code: { type: string, description: "For a failed membership change: its `MUSTER_` code" }
     Node:
       type: object
       description: A key or directory. The root has no key and no indexes.

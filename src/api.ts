@@ -59,6 +59,11 @@ export const STREAM_KEYS_MAX = 1000
 /** Appears in the cause of error 300 when the member would deny the request, but may not have the latest users, roles and tokens. */
 export const ACCESS_UNCONFIRMED = 'MUSTER_ACCESS_UNCONFIRMED'
 
+/** Whether the `code` of an error response means that a membership change was rejected before it was proposed. */
+export function isRejectedChange(code: string | undefined): boolean {
+  return code === 'MUSTER_MEMBERS_UNSETTLED' || code === 'MUSTER_LAST_MEMBER' || code === 'MUSTER_OVERLOADED'
+}
+
 /** Message and HTTP status of each code. */
 export const ERRORS: Readonly<Record<ErrorCode, { readonly status: number; readonly message: string }>> = {
   100: { status: 404, message: 'Key not found' },

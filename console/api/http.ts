@@ -44,6 +44,8 @@ export class HttpApiError extends Error {
   readonly index: number
   /** Whether this is a failed write that the cluster may have applied anyway, or may still apply. */
   mayBeApplied = false
+  /** The `MUSTER_` code of a failed membership change. */
+  condition: string | undefined
 
   constructor(status: number, message: string, code = 0, subject = '', index = 0) {
     super(message)
@@ -181,16 +183,18 @@ async function errorOf(response: Response, options: ApiRequestOptions): Promise<
 
 function jsonError(status: number, text: string): HttpApiError | undefined {
   try {
-    const { errorCode, message, cause, index } = JSON.parse(text) as Record<string, unknown>
+    const { errorCode, message, cause, index, code } = JSON.parse(text) as Record<string, unknown>
     // A proxy could not reach any member. For the user, this is the same as no response.
     if (String(message).startsWith('httpproxy: ')) return new HttpApiError(0, 'No member of this cluster answers.')
-    return new HttpApiError(
+    const error = new HttpApiError(
       status,
       String(message ?? text),
       Number(errorCode ?? 0),
       String(cause ?? ''),
       Number(index ?? 0),
     )
+    if (typeof code === 'string') error.condition = code
+    return error
   } catch {
     return undefined
   }

@@ -1,5 +1,7 @@
 /** Reads a member's public API for the attention checks. The CLI and the console each supply their own HTTP client. */
+
 import type { TokenJson } from '../api.ts'
+import { type MetricSample, parseMetric } from './metric-samples.ts'
 
 /** Sends a GET. Rejects only if there is no response. @param target Path and query, with a leading slash. */
 export type Get = (target: string, signal: AbortSignal) => Promise<{ readonly status: number; readonly text: string }>
@@ -19,11 +21,6 @@ interface LoginInfo {
   readonly canReadAll: boolean
   readonly token?: TokenJson | undefined
   readonly readPatterns: readonly string[]
-}
-
-interface MetricSample {
-  readonly labels: Readonly<Record<string, string>>
-  readonly value: number
 }
 
 /** A failed read. The message gives the reason in a few words. */
@@ -76,8 +73,7 @@ export class ApiReader {
   /** All series of one metric. */
   async metric(name: string): Promise<readonly MetricSample[]> {
     this.#metrics ??= this.#text('/metrics')
-    const lines = (await this.#metrics).matchAll(new RegExp(`^${name}(?:\\{([^\\n]*)\\})? (\\S+)$`, 'gm'))
-    return Array.from(lines, ([, labels = '', value]) => ({ labels: parseLabels(labels), value: Number(value) }))
+    return parseMetric(await this.#metrics, name)
   }
 
   async #text(target: string): Promise<string> {
@@ -90,10 +86,4 @@ export class ApiReader {
 function loginOf({ enabled, token, roles = [] }: CurrentUserJson): LoginInfo {
   const readPatterns = roles.flatMap(({ permissions }) => permissions.kv.read ?? [])
   return { canReadAll: !enabled || roles.some(({ role }) => role === 'root'), token, readPatterns }
-}
-
-function parseLabels(text: string): MetricSample['labels'] {
-  const unescaped = (value = ''): string => value.replace(/\\(.)/g, (_, char) => (char === 'n' ? '\n' : char))
-  const pairs = text.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)
-  return Object.fromEntries(Array.from(pairs, ([, name, value]) => [name, unescaped(value)]))
 }

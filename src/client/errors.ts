@@ -3,6 +3,7 @@
  *
  * `transport/failures.ts` creates them from responses and connection errors.
  */
+import { isRejectedChange } from '../api.ts'
 
 /** Codes of failures that the client detects itself. Errors from a server have numeric codes (`ErrorCode`). */
 export type ClientErrorCode =
@@ -54,6 +55,14 @@ export const LOGIN_VERDICTS = ['accepted', 'refused'] as const
  */
 export type LoginVerdict = (typeof LOGIN_VERDICTS)[number] | undefined
 
+interface ApiErrorDetails {
+  /** The error of an earlier attempt that may have been applied. It makes this error indefinite too. */
+  readonly earlier?: ClientError | undefined
+  /** Whether the request is read-only, which makes the error definite. */
+  readonly reads?: boolean
+  readonly condition?: string | undefined
+}
+
 /** An error response from a server. `code` is the API's error number, or 0 if the response has none, as with a proxy's 401. */
 export class ApiError extends ClientError {
   override readonly name = 'ApiError'
@@ -65,31 +74,29 @@ export class ApiError extends ClientError {
   readonly reason: string
   /** The API's `message` field. */
   readonly sentence: string
+  /** The `MUSTER_` code of a failed membership change. */
+  readonly condition: string | undefined
   /** A request without credentials counts as `accepted`. */
   login: LoginVerdict
   /** The member marked its data as possibly stale, so a key that it did not find may exist. */
   stale = false
 
-  /**
-   * @param earlier The error of an earlier attempt that may have been applied. It makes this error indefinite too.
-   * @param reads Whether the request is read-only, which makes the error definite.
-   */
   constructor(
     status: number,
     code: number,
     message: string,
     reason: string,
     index: number,
-    earlier?: ClientError,
-    reads = false,
+    details: ApiErrorDetails = {},
   ) {
+    const { earlier, reads = false, condition } = details
     const ofStatus = message === '' ? `status ${status}` : `status ${status}: ${message}`
     const text = code === 0 ? ofStatus : `${code} ${message}`
     const isTransient = code === 300 || code === 301 || (code === 0 && status >= 500)
     super(code, reason === '' ? text : `${text} (${reason})`, {
       // With errors 300 and 301 the proposal may still be applied, unless it was rejected immediately.
       definite:
-        reads || (earlier === undefined && (!isTransient || isRefusedAtOnce(reason) || isRejectedChange(message))),
+        reads || (earlier === undefined && (!isTransient || isRefusedAtOnce(reason) || isRejectedChange(condition))),
       retriable: isTransient && keyLimitOf(reason) === undefined,
       cause: earlier,
     })
@@ -98,6 +105,7 @@ export class ApiError extends ClientError {
     this.index = index
     this.reason = reason
     this.sentence = message
+    this.condition = condition
   }
 
   /** The name of the server limit that the key exceeds, if any. A retry would fail in the same way. */
@@ -117,11 +125,6 @@ function isRefusedAtOnce(reason: string): boolean {
 /** Whether the store is out of space. That lasts until an operator frees some, so an immediate retry would only delay the error. */
 export function isStoreFull(error: ClientError): boolean {
   return error instanceof ApiError && error.reason.startsWith(NO_SPACE)
-}
-
-/** Whether an error message shows that muster rejected a change without applying it. The message says what to wait for. */
-export function isRejectedChange(message: string): boolean {
-  return /\((MUSTER_MEMBERS_UNSETTLED|MUSTER_LAST_MEMBER|MUSTER_OVERLOADED)\)$/.test(message)
 }
 
 function keyLimitOf(reason: string): string | undefined {

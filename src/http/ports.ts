@@ -123,7 +123,7 @@ export interface PeerTraffic {
 export type MembershipChangeResult =
   | { readonly ok: true }
   | { readonly ok: false; readonly reason: 'idExists' | 'peerUrlExists' | 'idRemoved' | 'idNotFound' | 'denied' }
-  | { readonly ok: false; readonly reason: 'failed'; readonly why: string }
+  | { readonly ok: false; readonly reason: 'failed'; readonly why: string; readonly code: string }
 
 /** Runs a quorum read, and checks the caller's access by its result. `done` gets undefined if the change may be proposed. */
 export type Authorize = (done: (refusal: ClusterRefusal | 'denied' | undefined) => void) => void

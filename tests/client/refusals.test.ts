@@ -16,6 +16,21 @@ test("reports one member's rejection instead of a later connection error from an
   expect(await errorOf(client.members.remove('1a'))).toMatchObject({ sentence: message, definite: true })
 })
 
+test.for([
+  [{ message: 'any wording', code: 'MUSTER_MEMBERS_UNSETTLED' }, 'MUSTER_MEMBERS_UNSETTLED', true],
+  [{ message: 'any wording', code: 'MUSTER_LAST_MEMBER' }, 'MUSTER_LAST_MEMBER', true],
+  [{ message: 'timed out (MUSTER_LAST_MEMBER)', code: 'MUSTER_TIMEOUT' }, 'MUSTER_TIMEOUT', false],
+  [{ message: 'as 1.3.0 writes it (MUSTER_LAST_MEMBER)' }, 'MUSTER_LAST_MEMBER', true],
+  [{ message: 'Internal Server Error' }, undefined, false],
+])(
+  'the code of a failed membership change decides whether the error is definite: %j',
+  async ([body, condition, definite]) => {
+    const { url } = await startOdd((_, response) => response.writeHead(500).end(JSON.stringify(body)))
+    const client = clientOf([url], { retry: { attemptsMax: 1 } })
+    expect(await errorOf(client.members.remove('1a'))).toMatchObject({ condition, definite })
+  },
+)
+
 test('an error response without a message is reported by its status alone', async () => {
   const { url } = await startOdd((_, response) => response.writeHead(503).end('{"health":"false"}'))
   expect((await errorOf(clientOf([url]).members.list())).message).toBe('status 503')

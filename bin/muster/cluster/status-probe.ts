@@ -1,5 +1,7 @@
 /** The requests that `muster status` sends to one URL, to find the member's identity, whether it is serving, and its health and metrics. */
+
 import type { ClientsJson } from '../../../src/api.ts'
+import { parseMetric } from '../../../src/attention/metric-samples.ts'
 import { isStarting, type Status } from '../../../src/client/cluster/status.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
@@ -109,6 +111,6 @@ async function getText(
 }
 
 function metric(text: string, name: string): number | undefined {
-  const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]
-  return value === undefined || value.toLowerCase() === 'nan' ? undefined : Number(value)
+  const value = parseMetric(text, name)[0]?.value
+  return Number.isNaN(value) ? undefined : value
 }

@@ -303,7 +303,7 @@ function definiteFailureOf(error: ClientError): RequestFailed | undefined {
   if (!(error instanceof ApiError) || !error.definite || error.status < 500) return undefined
   const { code, sentence, reason, index } = error
   if (code !== 0) return new RequestFailed(`${code}: ${sentence} (${reason}) [${index}]`)
-  return sentence.endsWith('(MUSTER_MEMBERS_UNSETTLED)') ? new NotReadyError(sentence) : new RequestFailed(sentence)
+  return error.condition === 'MUSTER_MEMBERS_UNSETTLED' ? new NotReadyError(sentence) : new RequestFailed(sentence)
 }
 
 /** Clamps a duration to the range that a timer supports. */

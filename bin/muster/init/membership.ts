@@ -188,7 +188,7 @@ function matchesSpec({ name, peerURLs }: Member, spec: MemberSpec): boolean {
 function retryUntilSettled(change: () => Promise<unknown>): Promise<unknown> {
   return withRetry({ wait: SETTLE_MS_MAX }, () =>
     change().catch((error: unknown) => {
-      throw error instanceof ApiError && error.sentence.endsWith('(MUSTER_MEMBERS_UNSETTLED)')
+      throw error instanceof ApiError && error.condition === 'MUSTER_MEMBERS_UNSETTLED'
         ? new NotReadyError(error.sentence)
         : error
     }),

@@ -4,8 +4,10 @@
  * A step may be repeated, and is refused until every member has loaded the files of the previous step. The operator has to check that the
  * clients have them too.
  */
+
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
+import { parseMetric } from '../../../src/attention/metric-samples.ts'
 import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { isAmong } from '../../../src/server/tls/chain.ts'
 import { NotReadyError, withRetry } from '../cluster/retry.ts'
@@ -105,9 +107,14 @@ async function requireLoaded(
 ): Promise<void> {
   for (const spec of admin.record.seats) {
     const { text } = await client.request('GET', '/metrics', { endpoint: clientUrlOf(spec) })
+    const loaded = parseMetric(text, 'muster_ca_in_use')
     const hasLoaded = ({ name, signer }: CertificateAuthority): boolean =>
-      text.includes(
-        `muster_ca_in_use{side="${name === 'ca' ? 'client' : 'peer'}",sha256="${signer.fingerprint256}"} ${step === 'finish' ? 1 : ''}`,
+      loaded.some(
+        ({ labels, value }) =>
+          labels['side'] === (name === 'ca' ? 'client' : 'peer') &&
+          labels['sha256'] === signer.fingerprint256 &&
+          // 0: the member only trusts the CA. 1: the CA has signed the member's certificate.
+          (step === 'sign' || value === 1),
       )
     if (next.every(hasLoaded)) continue
     throw new NotReadyError(

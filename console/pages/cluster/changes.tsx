@@ -5,6 +5,7 @@
 
 import { type Signal, useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
+import { isRejectedChange } from '../../../src/api.ts'
 import {
   addMember,
   type ClusterMember,
@@ -53,8 +54,7 @@ function describeFailure(error: unknown): string {
   if (!(error instanceof HttpApiError)) return describeWriteFailure(error)
   if (error.status === 401) return 'Only root may change the members. Log in as root. Nothing was changed.'
   // These errors have status 500, as in etcd, but occur before anything is proposed.
-  const isRefused = /\(MUSTER_(MEMBERS_UNSETTLED|LAST_MEMBER)\)$/.test(error.message)
-  return isRefused ? `${error.message}. Nothing was changed.` : describeWriteFailure(error)
+  return isRejectedChange(error.condition) ? `${error.message}. Nothing was changed.` : describeWriteFailure(error)
 }
 
 function TransferLeadershipDialog({

@@ -4,6 +4,7 @@
  * It keeps no state that the next coordinator needs. The decisions are in `src/rollout/decide.ts`.
  */
 
+import { ErrorCode } from '../../api.ts'
 import { ApiError, isStoreFull } from '../../client/errors.ts'
 import type { TxnChange } from '../../client/keys/changes.ts'
 import { newestChange } from '../../client/keys/newest-change.ts'
@@ -240,7 +241,10 @@ export class Coordinator {
     try {
       await this.#options.client.txn({ ...txn, changes }, { signal: this.#shutdown.signal })
     } catch (error) {
-      if (!(error instanceof ApiError && error.reason.includes('--max-value-bytes')) || parts >= PARTS_MAX) throw error
+      // Apart from the length of its keys, only the size of a value can make this transaction invalid.
+      const isTooLong =
+        error instanceof ApiError && error.code === ErrorCode.invalidField && error.keyLimit === undefined
+      if (!isTooLong || parts >= PARTS_MAX) throw error
       await this.#save(versions, txn, 4 * parts)
     }
   }

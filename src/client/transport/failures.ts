@@ -35,15 +35,18 @@ function parseError({ status, text, index, reads, earlier }: ErrorResponse): Api
   // A watch begins with a HEAD request, whose response has no body to parse.
   if (status === 401 && text === '') {
     const message = 'The request requires user authentication'
-    return new ApiError(status, ErrorCode.unauthorized, message, 'Insufficient credentials', index, earlier, reads)
+    return new ApiError(status, ErrorCode.unauthorized, message, 'Insufficient credentials', index, { earlier, reads })
   }
   try {
-    const body = JSON.parse(text) as { errorCode?: unknown; message?: unknown; cause?: unknown; index?: unknown }
+    const body = JSON.parse(text) as Partial<Record<'errorCode' | 'message' | 'cause' | 'index' | 'code', unknown>>
     const code = typeof body.errorCode === 'number' ? body.errorCode : 0
     const errorIndex = typeof body.index === 'number' && body.index > 0 ? body.index : index
-    return new ApiError(status, code, String(body.message ?? ''), String(body.cause ?? ''), errorIndex, earlier, reads)
+    const message = String(body.message ?? '')
+    // During a rolling upgrade a member of 1.3.0 may respond, which has the code only at the end of the message.
+    const condition = typeof body.code === 'string' ? body.code : /\((MUSTER_\w+)\)$/.exec(message)?.[1]
+    return new ApiError(status, code, message, String(body.cause ?? ''), errorIndex, { earlier, reads, condition })
   } catch {
-    return new ApiError(status, 0, text.trim().slice(0, 200), '', index, earlier, reads)
+    return new ApiError(status, 0, text.trim().slice(0, 200), '', index, { earlier, reads })
   }
 }
 

@@ -5,9 +5,10 @@
  */
 
 import { addAbortListener } from 'node:events'
+import { isRejectedChange } from '../../api.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
-import { ApiError, type ClientError, isRejectedChange, isStoreFull } from '../errors.ts'
+import { ApiError, type ClientError, isStoreFull } from '../errors.ts'
 import { Endpoints } from '../failover/endpoints.ts'
 import { MEMBERS_PATH } from '../failover/fetch-identity.ts'
 import { FreshSearch } from '../failover/fresh-member.ts'
@@ -307,7 +308,7 @@ export class Http {
         const mayRepeat = error.definite || reads || request.repeatable === true || isNeverSent
         if (!mayRepeat || attemptsMax === 1 || isStoreFull(error)) throw error
         if (!error.definite) earlier ??= error
-        if (error instanceof ApiError && isRejectedChange(error.sentence)) rejection = error
+        if (error instanceof ApiError && isRejectedChange(error.condition)) rejection = error
         tried.push(endpoint)
         const isAllTried = request.endpoint !== undefined || tried.length >= this.endpoints.count
         if (!isAllTried) continue

@@ -131,7 +131,8 @@ function errorOf(result: Extract<MembershipChangeResult, { readonly ok: false }>
   if (result.reason === 'idExists') return new HttpError(409, 'membership: ID exists')
   if (result.reason === 'idNotFound') return new HttpError(404, `No such member: ${id}`)
   // etcd gives no reason, and its clients do not read one. We include it so that a person can see what to wait for.
-  return new HttpError(500, result.reason === 'failed' ? result.why : 'Internal Server Error')
+  if (result.reason === 'failed') return new HttpError(500, result.why, result.code)
+  return new HttpError(500, 'Internal Server Error')
 }
 
 function renderMember({ id, name, peerURLs, clientURLs }: MemberJson): string {

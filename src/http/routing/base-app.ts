@@ -62,7 +62,8 @@ export function baseApp(): FastifyInstance {
     if (!(error instanceof HttpError)) return failReply(reply, error)
     // etcd does not send the cluster id to unauthorized clients.
     if (error.status === 401) reply.removeHeader('x-etcd-cluster-id')
-    const body = `{"message":${jsonString(error.message)}}`
+    const code = error.code === undefined ? '' : `,"code":${jsonString(error.code)}`
+    const body = `{"message":${jsonString(error.message)}${code}}`
     replyWithError(reply, { status: error.status, pairs: ['Content-Type', JSON_TYPE], body })
   })
   return app

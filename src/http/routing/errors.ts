@@ -4,10 +4,13 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 /** Thrown by a route. The response body is `{"message":…}`, unless the route's plugin has another error format. */
 export class HttpError extends Error {
   readonly status: number
+  /** A stable `MUSTER_` code for clients that act on this error. It is sent beside the message. */
+  readonly code: string | undefined
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, code?: string) {
     super(message)
     this.status = status
+    this.code = code
   }
 }
 

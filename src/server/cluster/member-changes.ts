@@ -110,7 +110,7 @@ export class MemberChangeService implements MemberChangesPort {
 
   #reject(change: MemberRequest['kind'], { message, code }: ChangeRejection): FailedChange {
     this.#parts.log.warn({ change, reason: message, code }, 'a membership change failed')
-    return { ok: false, reason: 'failed', why: `${message} (${code})` }
+    return { ok: false, reason: 'failed', why: `${message} (${code})`, code }
   }
 
   #checkAdd(): ChangeRejection | undefined {

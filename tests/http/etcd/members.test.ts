@@ -34,7 +34,7 @@ async function said(method: string, path: string, body?: string, type?: string):
 const GOOD = '{"peerURLs":["http://b:2380","http://a:2380"],"name":"ignored"}'
 const NOT_THE_FORM = 'the body is not JSON of the form {"peerURLs":["http://host:port"]}'
 const fails = (reason: Extract<MembershipChangeResult, { ok: false }>['reason']): MembershipChangeResult =>
-  reason === 'failed' ? { ok: false, reason, why: 'b (b2) was "away"' } : { ok: false, reason }
+  reason === 'failed' ? { ok: false, reason, why: 'b (b2) was "away"', code: 'MUSTER_TIMEOUT' } : { ok: false, reason }
 
 describe('POST /v2/members', () => {
   test.each(['', '/', '/anything/at/all', '/leader'])(
@@ -53,7 +53,7 @@ describe('POST /v2/members', () => {
     ['peerUrlExists', '409 {"message":"membership: peerURL exists"}'],
     ['idExists', '409 {"message":"membership: ID exists"}'],
     ['idRemoved', '500 {"message":"Internal Server Error"}'],
-    ['failed', '500 {"message":"b (b2) was \\"away\\""}'],
+    ['failed', '500 {"message":"b (b2) was \\"away\\"","code":"MUSTER_TIMEOUT"}'],
   ] as const)('maps the failure %s to %s', async (reason, answer) => {
     http.member.memberChanges.answer = fails(reason)
     expect(await said('POST', '', GOOD)).toBe(answer)
@@ -126,7 +126,7 @@ describe('DELETE /v2/members', () => {
   test.each([
     ['idNotFound', '404 {"message":"No such member: ab"}'],
     ['idRemoved', '410 {"message":"Member permanently removed: ab"}'],
-    ['failed', '500 {"message":"b (b2) was \\"away\\""}'],
+    ['failed', '500 {"message":"b (b2) was \\"away\\"","code":"MUSTER_TIMEOUT"}'],
   ] as const)('maps the failure %s to %s', async (reason, answer) => {
     http.member.memberChanges.answer = fails(reason)
     expect(await said('DELETE', '/0AB')).toBe(answer)

@@ -69,7 +69,12 @@ function makeChanges({ others, unstarted = [], learners = [], isStrict = true, a
   return { changes, asked, reasons, heard, hear }
 }
 
-const FAILED = { ok: false, reason: 'failed', why: expect.stringMatching(/^\S.*: .* \(MUSTER_[A-Z_]+\)$/) }
+const FAILED = {
+  ok: false,
+  reason: 'failed',
+  why: expect.stringMatching(/^\S.*: .* \(MUSTER_[A-Z_]+\)$/),
+  code: expect.stringMatching(/^MUSTER_/),
+}
 const LONG_AGO = 0
 const JUST_NOW = NOW_MS - 100
 
@@ -111,7 +116,9 @@ describe('adding a member', () => {
     const strict = makeChanges(setup)
     strict.changes.add(URLS, strict.hear, ALLOW)
     expect(strict.asked).toEqual([])
-    expect(strict.heard).toEqual([{ ok: false, reason: 'failed', why: `${sentence} (MUSTER_MEMBERS_UNSETTLED)` }])
+    expect(strict.heard).toEqual([
+      { ok: false, reason: 'failed', why: `${sentence} (MUSTER_MEMBERS_UNSETTLED)`, code: 'MUSTER_MEMBERS_UNSETTLED' },
+    ])
     expect(strict.reasons).toHaveLength(1)
     expect(strict.reasons[0]).toContain(sentence)
 
