@@ -4,6 +4,7 @@ import { hostname } from 'node:os'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type HealthCheck, resolveCheck } from '../../../src/agents/register/checks/check.ts'
+import { listCheckForms, usesInstanceAddress } from '../../../src/agents/register/checks/kinds.ts'
 import { type GroupOptions, RolloutGroup } from '../../../src/agents/rollout/group.ts'
 import { REPORT_TTL_SECONDS } from '../../../src/rollout/records.ts'
 import { groupName } from '../config/group-name.ts'
@@ -30,7 +31,7 @@ const NAME_CHARS_MAX = 200
 export const GROUP_HELP = `
 With --group, a change is rolled out gradually to the running copies of the program: first to one, the canary, then to
 --share of them at a time. A copy that fails rolls back, and that stops the rollout.
-CHECK is http://HOST:PORT/PATH, https://…, tcp://HOST:PORT or cmd:COMMAND. See muster rollout status.`
+CHECK is ${listCheckForms(false)}. See muster rollout status.`
 
 export function addGroupOptions(command: Command, defaultName = 'HOST:PID'): void {
   command
@@ -83,7 +84,7 @@ export function joinGroup(group: string, flags: GroupFlags, dependencies: GroupD
 export function healthCheckOf(flags: GroupFlags): HealthCheck | undefined {
   const options = checkOf(flags)
   if (options === undefined) return undefined
-  if (options.http?.startsWith('/') === true || options.tcp === true || options.tcp === '')
+  if (usesInstanceAddress(options))
     throw new Error('--check needs a whole address here, such as http://127.0.0.1:8080/health or tcp://127.0.0.1:8080')
   return resolveCheck({ ...CHECK_DEFAULTS, ...options }, { host: '127.0.0.1', port: 0 })
 }

@@ -1,5 +1,7 @@
 /** The flags and help text of `muster run`. Most flags come from `register`, `env` and `render`, but have safe defaults here. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { listCheckForms } from '../../../src/agents/register/checks/kinds.ts'
 import { type CacheFlags, cacheOption } from '../cli/cache-flag.ts'
 import { type AgentFlags, addListingOptions } from '../services/agent-flags.ts'
 import { addInstanceOptions, type InstanceFlags } from '../services/instance-flags.ts'
@@ -33,7 +35,7 @@ It needs the rights of "muster service add NAME". Without --port, the program is
 
 The address is listed once the check passes. To stop or restart COMMAND, muster removes the address, waits for --linger,
 sends --kill-signal once, and waits for the exit.
-CHECK is /path, http://…, tcp, tcp://HOST:PORT or cmd:COMMAND. With a TCP port, the default is tcp.
+CHECK is ${listCheckForms()}. With a TCP port, the default is tcp.
 
 Signals: TERM and INT stop the program, and a further INT kills it. HUP, QUIT, USR1, USR2 and WINCH are passed on.
 Exit status: that of COMMAND, or 128 plus the signal's number if a signal ended it; 126 or 127 if it cannot be started.

@@ -3,8 +3,9 @@
  */
 
 import type { Command } from 'commander'
-import { type CheckOptions, parseCheckText } from '../../../src/agents/register/checks/check.ts'
+import type { CheckOptions } from '../../../src/agents/register/checks/check.ts'
 import { type HttpCheckOptions, parseHeaderLines } from '../../../src/agents/register/checks/http-target.ts'
+import { parseCheckText } from '../../../src/agents/register/checks/kinds.ts'
 import { RegisterError } from '../../../src/catalog/errors.ts'
 import { wholeNumber } from '../cli/connection.ts'
 import { collect, spanMs } from '../cli/go-values.ts'

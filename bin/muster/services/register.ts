@@ -6,6 +6,7 @@
 
 import process from 'node:process'
 import type { Command } from 'commander'
+import { listCheckForms } from '../../../src/agents/register/checks/kinds.ts'
 import { registerPermanently } from '../../../src/agents/register/permanent.ts'
 import { resolveService, type Service } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
@@ -57,8 +58,8 @@ the command. TERM and INT stop both. QUIT removes the address, and is then passe
 once, but with --file, HUP reads the file again.
 Without a COMMAND, HUP reads --file again, USR1 compares with the store, and USR2 logs the status.
 
-CHECK is http://…, /path, tcp, tcp://HOST:PORT or cmd:COMMAND. With --check-server-name, --check-ca or
---check-skip-verify, /path is requested over HTTPS.
+CHECK is ${listCheckForms()}.
+With --check-server-name, --check-ca or --check-skip-verify, /path is requested over HTTPS.
 
 To give the program its configuration too: muster run
 To take the service out of use without stopping it: muster drain NAME

@@ -8,7 +8,7 @@ import { hostname } from 'node:os'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { SILENT } from '../../../src/agents/log.ts'
-import { parseCheckText } from '../../../src/agents/register/checks/check.ts'
+import { parseCheckText } from '../../../src/agents/register/checks/kinds.ts'
 import {
   type AddressFilter,
   hasAddressFilter,

@@ -22,6 +22,7 @@ import { readTextFile } from '../../platform/text-file.ts'
 import { parseToml } from '../../platform/toml-text.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
 import type { CheckOptions } from './checks/check.ts'
+import type { CheckKind } from './checks/kinds.ts'
 import { type AddressFilter, hasAddressFilter } from './own-address.ts'
 import { keyOfInstance, resolveService, type Service, type ServiceOptions } from './service.ts'
 
@@ -41,11 +42,15 @@ const STATUS = v.exactOptional(v.picklist(['passing', 'critical']))
 const SCALAR = v.nullable(v.union([v.string(), v.number(), v.boolean()], 'expected a string'), '')
 const STRINGS = v.exactOptional(recordOf(v.string(), v.pipe(SCALAR, v.toString())))
 
+const CHECK_KINDS = {
+  http: STRING,
+  tcp: v.exactOptional(v.union([v.string(), v.boolean()], 'expected an address')),
+  cmd: STRING,
+} satisfies Record<CheckKind, v.GenericSchema>
+
 const CHECK = v.pipe(
   closedObject({
-    http: STRING,
-    tcp: v.exactOptional(v.union([v.string(), v.boolean()], 'expected an address')),
-    cmd: STRING,
+    ...CHECK_KINDS,
     interval: SECONDS,
     timeout: SECONDS,
     rise: NUMBER,

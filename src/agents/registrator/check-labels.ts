@@ -12,6 +12,7 @@ import {
   parseHeaderLines,
   resolveHttpTarget,
 } from '../register/checks/http-target.ts'
+import { type CheckKind, usesInstanceAddress } from '../register/checks/kinds.ts'
 
 export interface CheckRules {
   /** The check for services that have none of their own, if any. */
@@ -31,6 +32,29 @@ const TIMEOUT_S = [0.1, 60] as const
 const DEREGISTER_S_MAX = 86_400
 const COUNT_MAX = 1_000
 const QUOTED_CHARS_MAX = 80
+
+interface LabelContext {
+  /** The label that is being parsed. */
+  readonly label: string
+  /** Returns the value of another label. */
+  readonly given: (label: string) => string | undefined
+  readonly address: HostPort
+  readonly allowsCommands: boolean
+  readonly notes: string[]
+}
+
+interface KindLabels {
+  readonly names: readonly string[]
+  /** Returns undefined if the label gives no usable check. */
+  parse(value: string, context: LabelContext): CheckOptions | undefined
+}
+
+/** The labels that select each kind of check. The first usable one wins. */
+const KIND_LABELS: Readonly<Record<CheckKind, KindLabels>> = {
+  http: { names: ['check_http', 'check_https'], parse: parseHttpLabel },
+  tcp: { names: ['check_tcp'], parse: parseTcpLabel },
+  cmd: { names: ['check_cmd', 'check_script'], parse: parseCommandLabel },
+}
 
 /** Returns the service's own check, or undefined if it has no usable one. @param notes Collects a message for each ignored value. */
 export function checkOf(
@@ -55,10 +79,10 @@ export function checkOf(
 
 /** Whether the metadata declares a check, even one that cannot be run. */
 export function declaresCheck(metadata: Metadata): boolean {
-  const kinds = ['http', 'https', 'tcp', 'cmd', 'script', 'ttl']
-  return kinds.some((kind) => {
-    const value = metadata[`check_${kind}`]?.trim() ?? ''
-    return value !== '' && !(kind === 'tcp' && value === 'false')
+  const labels = [...Object.values(KIND_LABELS).flatMap(({ names }) => names), 'check_ttl']
+  return labels.some((label) => {
+    const value = metadata[label]?.trim() ?? ''
+    return value !== '' && !(label === 'check_tcp' && value === 'false')
   })
 }
 
@@ -73,8 +97,7 @@ export function initialStatusOf(metadata: Metadata, notes: string[]): 'passing' 
 
 /** The default check for a service. There is none if it would probe a UDP port over TCP or HTTP. */
 export function defaultCheckOf({ checkDefault, deregisterAfter }: CheckRules, proto: string): CheckOptions | undefined {
-  const isAtOwnAddress = checkDefault?.tcp === true || checkDefault?.http?.startsWith('/') === true
-  if (checkDefault === undefined || (proto === 'udp' && isAtOwnAddress)) return undefined
+  if (checkDefault === undefined || (proto === 'udp' && usesInstanceAddress(checkDefault))) return undefined
   return deregisterAfter === undefined ? checkDefault : { ...checkDefault, deregisterAfter }
 }
 
@@ -85,28 +108,44 @@ function targetOf(
   notes: string[],
 ): CheckOptions | undefined {
   // An empty value cancels a setting of the image.
-  const given = (key: string): string | undefined => metadata[key]?.trim() || undefined
-  for (const scheme of ['http', 'https'] as const) {
-    const path = given(`check_${scheme}`)
-    if (path === undefined) continue
-    const http = urlOf(scheme, formatAddress(address), path)
-    if (/^https?:\/\//.test(http) && URL.canParse(http)) {
-      return { http, ...httpOptionsOf(given, { http, own: address, allowsCommands }, notes) }
+  const given = (label: string): string | undefined => metadata[label]?.trim() || undefined
+  for (const { names, parse } of Object.values(KIND_LABELS)) {
+    for (const label of names) {
+      const value = given(label)
+      const options = value === undefined ? undefined : parse(value, { label, given, address, allowsCommands, notes })
+      if (options !== undefined) return options
     }
-    // The value may contain credentials, so it is not quoted.
-    notes.push(`ignored: SERVICE_CHECK_${scheme.toUpperCase()} is neither a path nor a URL`)
   }
-  const tcp = given('check_tcp')
+  if (given('check_ttl') !== undefined) notes.push('ignored: SERVICE_CHECK_TTL works only with Consul')
+  return undefined
+}
+
+function parseHttpLabel(path: string, context: LabelContext): CheckOptions | undefined {
+  const { label, given, address, allowsCommands, notes } = context
+  const http = urlOf(label === 'check_https' ? 'https' : 'http', formatAddress(address), path)
+  if (/^https?:\/\//.test(http) && URL.canParse(http)) {
+    return { http, ...httpOptionsOf(given, { http, own: address, allowsCommands }, notes) }
+  }
+  // The value may contain credentials, so it is not quoted.
+  notes.push(`ignored: SERVICE_${label.toUpperCase()} is neither a path nor a URL`)
+  return undefined
+}
+
+function parseTcpLabel(tcp: string): CheckOptions | undefined {
+  if (tcp === 'false') return undefined
   // As with Consul, any other value that is not an address means true.
-  if (tcp !== undefined && tcp !== 'false') {
-    return { tcp: parseAddress(tcp.startsWith(':') ? `127.0.0.1${tcp}` : tcp) === undefined ? 'true' : tcp }
-  }
-  const command = given('check_cmd') ?? given('check_script')
-  if (command !== undefined && allowsCommands) {
+  return { tcp: parseAddress(tcp.startsWith(':') ? `127.0.0.1${tcp}` : tcp) === undefined ? 'true' : tcp }
+}
+
+function parseCommandLabel(
+  command: string,
+  { address, allowsCommands, notes }: LabelContext,
+): CheckOptions | undefined {
+  if (allowsCommands) {
     return { cmd: command.replaceAll('$SERVICE_IP', address.host).replaceAll('$SERVICE_PORT', String(address.port)) }
   }
-  if (command !== undefined) notes.push('ignored: its check is a command, which needs --allow-cmd-checks')
-  if (given('check_ttl') !== undefined) notes.push('ignored: SERVICE_CHECK_TTL works only with Consul')
+  const note = 'ignored: its check is a command, which needs --allow-cmd-checks'
+  if (!notes.includes(note)) notes.push(note)
   return undefined
 }
 

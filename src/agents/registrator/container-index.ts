@@ -4,7 +4,7 @@
  * That happens in a rollout that starts the new container before it stops the old one. A healthy container wins over an unhealthy one.
  * Otherwise the one that started last wins.
  */
-import type { CheckResult } from '../register/checks/check.ts'
+import type { CheckResult } from '../register/checks/result.ts'
 import { keyOfInstance, type Service } from '../register/service.ts'
 
 /** The services and health of a container. */

@@ -11,7 +11,7 @@ import { type PublicReason, publicReason } from '../../platform/public-reason.ts
 import { Sleeper } from '../../platform/sleeper.ts'
 import { SILENT } from '../log.ts'
 import type { Agent } from '../register/agent.ts'
-import type { CheckResult } from '../register/checks/check.ts'
+import type { CheckResult } from '../register/checks/result.ts'
 import { Semaphore } from '../register/semaphore.ts'
 import { type Container, type EngineEvent, healthOf, isRunning, isStopSignal } from './container.ts'
 import { type ChosenService, ContainerIndex, type IndexedContainer } from './container-index.ts'

@@ -4,7 +4,7 @@ import type { ServiceInstance } from '../../catalog/record.ts'
 import type { ListingState } from '../../lifecycle/types.ts'
 import type { Agent } from '../register/agent.ts'
 import type { HealthCheck } from '../register/checks/check.ts'
-import { checkName } from '../register/checks/reason.ts'
+import { checkName } from '../register/checks/kinds.ts'
 import { AGENT_VARIABLE } from './outer-listing.ts'
 import type { ServiceListing } from './supervisor.ts'
 

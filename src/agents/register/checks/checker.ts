@@ -3,15 +3,15 @@
  *
  * It reports each change of status, and each new reason or output while the check is not passing.
  */
+
 import type { HealthResult } from '../../../lifecycle/types.ts'
 import { isSameDiagnosis } from '../../../platform/public-reason.ts'
 import { Sleeper } from '../../../platform/sleeper.ts'
 import type { Semaphore } from '../semaphore.ts'
-import type { CheckResult, CheckTarget, HealthCheck } from './check.ts'
-import { checkCommand } from './command-check.ts'
-import { checkHttp } from './http-check.ts'
+import type { HealthCheck } from './check.ts'
+import { type CheckTarget, probe } from './kinds.ts'
+import type { CheckResult } from './result.ts'
 import { RiseFallCounter } from './rise-fall.ts'
-import { checkTcp } from './tcp-check.ts'
 
 /** The longest interval until the first success, so that a starting service gets traffic soon. */
 const STARTUP_INTERVAL_MS = 500
@@ -127,16 +127,5 @@ export class Checker {
       clearTimeout(timer)
       this.#shutdown.signal.removeEventListener('abort', end)
     }
-  }
-}
-
-function probe(target: CheckTarget, signal: AbortSignal): Promise<CheckResult> {
-  switch (target.kind) {
-    case 'http':
-      return checkHttp(target, signal)
-    case 'tcp':
-      return checkTcp(target.host, target.port, signal)
-    case 'cmd':
-      return checkCommand(target.command, signal)
   }
 }

@@ -3,7 +3,7 @@
  */
 import { type PublicReason, publicReason, trustedReason } from '../../../platform/public-reason.ts'
 import { runShell, type ShellOutcome } from '../../../platform/shell-command.ts'
-import type { CheckResult } from './check.ts'
+import type { CheckResult } from './result.ts'
 
 /** How much of the end of the output is kept. The rest is read and dropped. */
 const OUTPUT_CHARS_MAX = 1_024

@@ -12,8 +12,8 @@ import { isUnknownCa } from '../../../client/transport/tls-failures.ts'
 import { dnsCache } from '../../../platform/dns-cache.ts'
 import { type Diagnosis, diagnosisOf, publicReason } from '../../../platform/public-reason.ts'
 import { verifyingOptions } from '../../../platform/tls-trust.ts'
-import type { CheckResult } from './check.ts'
 import type { HttpTarget } from './http-target.ts'
+import type { CheckResult } from './result.ts'
 
 /** Up to this much of the body is read, so that the service can finish its response. Then the connection is closed. */
 const BODY_BYTES_MAX = 64 * 1024

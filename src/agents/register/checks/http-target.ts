@@ -3,12 +3,13 @@
  *
  * Error messages never quote a URL, a header value or a login, since any of them may contain a secret.
  */
+
 import { X509Certificate } from 'node:crypto'
 import { validateHeaderName, validateHeaderValue } from 'node:http'
 import { unescape as percentDecoded } from 'node:querystring'
-import { RegisterError } from '../../../catalog/errors.ts'
 import { formatAddress, type HostPort } from '../../../catalog/names.ts'
 import { readTextFile } from '../../../platform/text-file.ts'
+import { badCheckError } from './errors.ts'
 
 /** The options of an HTTP check other than its URL. With `serverName`, `ca` or `skipVerify`, a bare path is requested over HTTPS. */
 export interface HttpCheckOptions {
@@ -43,10 +44,15 @@ export interface HttpTarget {
   readonly skipVerify?: true
 }
 
-export const HTTP_OPTIONS = [
-  ...(['method', 'headers', 'user', 'status'] as const),
-  ...(['serverName', 'ca', 'skipVerify'] as const),
-] satisfies readonly (keyof HttpCheckOptions)[]
+export const HTTP_OPTIONS: readonly (keyof HttpCheckOptions)[] = [
+  'method',
+  'headers',
+  'user',
+  'status',
+  'serverName',
+  'ca',
+  'skipVerify',
+]
 
 export const PEM_START = '-----BEGIN CERTIFICATE-----'
 
@@ -56,17 +62,17 @@ export function resolveHttpTarget(http: string, options: HttpCheckOptions, insta
   const wantsTls = serverName !== undefined || ca !== undefined || skipVerify
   const url = http.startsWith('/') ? `${wantsTls ? 'https' : 'http'}://${formatAddress(instanceAddress)}${http}` : http
   const parsed = /^https?:\/\//.test(url) ? URL.parse(url) : null
-  if (parsed === null) throw badSettingsError('the target of an HTTP check is neither a URL nor a path')
+  if (parsed === null) throw badCheckError('the target of an HTTP check is neither a URL nor a path')
   if (wantsTls && parsed.protocol === 'http:') {
-    throw badSettingsError('a server name, a CA or skipping verification needs a check with https://')
+    throw badCheckError('a server name, a CA or skipping verification needs a check with https://')
   }
   if (skipVerify && ca !== undefined)
-    throw badSettingsError('a check cannot both have a CA and skip verification: choose one')
+    throw badCheckError('a check cannot both have a CA and skip verification: choose one')
   if (serverName !== undefined && !/^(?![\d.]+$)[\w.-]+$/.test(serverName)) {
-    throw badSettingsError('the server name of a check must be a host name, without a port')
+    throw badCheckError('the server name of a check must be a host name, without a port')
   }
   if (method !== undefined && !/^(?!connect$)[a-z-]+$/i.test(method)) {
-    throw badSettingsError('the method of a check is not valid: expected one such as GET, HEAD or POST')
+    throw badCheckError('the method of a check is not valid: expected one such as GET, HEAD or POST')
   }
   const headers = headersOf(options, parsed)
   return {
@@ -85,7 +91,7 @@ export function parseHeaderLines(lines: readonly string[]): Readonly<Record<stri
   const headers = new Map<string, string>()
   for (const line of lines) {
     const colon = line.indexOf(':')
-    if (colon < 1) throw badSettingsError('a header of a check is not valid: expected "Name: value"')
+    if (colon < 1) throw badCheckError('a header of a check is not valid: expected "Name: value"')
     const [name, value] = [line.slice(0, colon).trim().toLowerCase(), line.slice(colon + 1).trim()]
     headers.set(name, headers.has(name) ? `${headers.get(name)}, ${value}` : value)
   }
@@ -99,7 +105,7 @@ function headersOf({ headers = {}, user }: HttpCheckOptions, url: URL): Readonly
       validateHeaderName(name)
       validateHeaderValue(name, value)
     } catch {
-      throw badSettingsError('a header of a check has a character that HTTP does not allow there')
+      throw badCheckError('a header of a check has a character that HTTP does not allow there')
     }
     all.set(name.toLowerCase(), value)
   }
@@ -107,9 +113,9 @@ function headersOf({ headers = {}, user }: HttpCheckOptions, url: URL): Readonly
   const [login, ...more] = [user, inUrl].filter((each) => each !== undefined)
   if (login === undefined) return Object.fromEntries(all)
   if (more.length > 0 || all.has('authorization')) {
-    throw badSettingsError('a check has two logins: keep the one in the URL, the user, or the header Authorization')
+    throw badCheckError('a check has two logins: keep the one in the URL, the user, or the header Authorization')
   }
-  if (!login.includes(':')) throw badSettingsError('the user of a check has no password: expected USER:PASSWORD')
+  if (!login.includes(':')) throw badCheckError('the user of a check has no password: expected USER:PASSWORD')
   return { ...Object.fromEntries(all), authorization: `Basic ${Buffer.from(login).toString('base64')}` }
 }
 
@@ -117,7 +123,7 @@ function statusesOf(text: string): readonly (readonly [number, number])[] {
   return text.split(',').map((range) => {
     const [, first, last = first] = /^\s*([2-5]\d\d)(?:-([2-5]\d\d))?\s*$/.exec(range) ?? []
     if (Number(first) <= Number(last)) return [Number(first), Number(last)]
-    throw badSettingsError(
+    throw badCheckError(
       `the status of a check is "${text}": expected numbers from 200 to 599, as in 204 or 200-299,401`,
     )
   })
@@ -133,10 +139,6 @@ function pemOf(ca: string): string {
   } catch (error) {
     const isUnreadable = !String((error as NodeJS.ErrnoException).code).startsWith('ERR_OSSL')
     const why = isUnreadable ? (error as Error).message : `expected PEM, which has the line ${PEM_START}`
-    throw badSettingsError(`cannot read the CA of a check${isText ? '' : ` from "${ca}"`}: ${why}`)
+    throw badCheckError(`cannot read the CA of a check${isText ? '' : ` from "${ca}"`}: ${why}`)
   }
-}
-
-function badSettingsError(message: string): RegisterError {
-  return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', message)
 }

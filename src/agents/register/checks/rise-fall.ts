@@ -1,7 +1,9 @@
 /**
  * Turns consecutive probe results into a status, using the `rise` and `fall` thresholds.
  */
-import type { CheckResult, HealthCheck } from './check.ts'
+
+import type { HealthCheck } from './check.ts'
+import type { CheckResult } from './result.ts'
 
 export class RiseFallCounter {
   readonly #rise: number

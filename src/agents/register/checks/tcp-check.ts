@@ -5,7 +5,7 @@
 import { connect } from 'node:net'
 import { dnsCache } from '../../../platform/dns-cache.ts'
 import { type Diagnosis, diagnosisOf, publicReason } from '../../../platform/public-reason.ts'
-import type { CheckResult } from './check.ts'
+import type { CheckResult } from './result.ts'
 
 /** Connects once. Never rejects. */
 export function checkTcp(host: string, port: number, signal: AbortSignal): Promise<CheckResult> {

@@ -1,0 +1,6 @@
+/** The result of a health probe, which every kind of check returns. */
+import type { Diagnosis } from '../../../platform/public-reason.ts'
+
+export interface CheckResult extends Diagnosis {
+  readonly status: 'passing' | 'warning' | 'critical'
+}
